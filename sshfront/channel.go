@@ -12,7 +12,6 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
@@ -149,7 +148,7 @@ func (h *channel) handlePTYRequest(payload []byte) bool {
 	}
 	h.term.PTY, h.term.Term = true, m.Term
 	h.term.Resize(m.Width, m.Height)
-	screen.SetSource(&h.term, m.Width > 0, len(m.Modes) > 1) // an empty mode list still has a terminator byte
+	h.term.IsBare = m.Width == 0 && len(m.Modes) <= 1 // an empty mode list still has a terminator byte
 	return true
 }
 

@@ -13,6 +13,7 @@
 //	internal/budget       limits its memory
 //	pubkey                decides which keys can log in
 //	internal/authority    decides whom a certificate logs in as
+//	internal/clientkind   says whether a person or a program has connected
 //	nick                  checks the nickname, and detects look-alikes
 //	keycode               has the codes that add another device
 //

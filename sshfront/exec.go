@@ -28,7 +28,7 @@ func (h *channel) exec(line string, in *pipe) int {
 		ch.Width, _ = h.term.Cells()
 		keys := newKeyboard(channelConn{conn: h.conn, channel: h.ssh})
 		h.wg.Go(func() { keys.readKeys(activityReader{h.conn, in}, func() { cancel(nil) }) })
-		if h.term.Interactive {
+		if h.term.Kind().IsTerminal() {
 			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
 		}
 	}

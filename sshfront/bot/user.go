@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
@@ -46,7 +47,7 @@ func (j *requestJob) resolveCommandPlace(line chat.Line) (ops.Actor, error) {
 		return c, err
 	}
 	c := j.actor().WithPlace(room.Lobby)
-	if c.IsHuman && line.NeedsPlace() {
+	if c.Kind == clientkind.Bridge && line.NeedsPlace() {
 		return c, refusal{codeNoPlace, "That command needs a room or a DM, and none is named."}
 	}
 	if !j.canRead(c.Place) {

@@ -22,7 +22,7 @@ func runEdit(c Call) Outcome {
 	if text == "" {
 		return prefillEditCommand(c, n)
 	}
-	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.hasTerminal() && !searchHitID(c, parseHitNumber(word)).IsZero() {
+	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.Kind.HasPrompt() && !searchHitID(c, parseHitNumber(word)).IsZero() {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
 	oldText, newText, times, syntaxErr := parseSubstitution(text)
@@ -54,7 +54,7 @@ func runEdit(c Call) Outcome {
 		}
 	}
 	change, err := c.actor().Edit(m.ID, text)
-	if n > 0 && c.Person { // The number may have been meant as text, so the user may need the old message back.
+	if n > 0 && c.Kind.CanConfirm() { // The number may have been meant as text, so the user may need the old message back.
 		change.Note = withReplacedText(c, m.Text, change.Note)
 	}
 	return c.toOutcome(change, err)
@@ -86,7 +86,7 @@ func parseEditArgs(c Call) (n int, text string) {
 
 // prefillEditCommand selects a message and fills the prompt with an /edit command that contains its current text.
 func prefillEditCommand(c Call, n int) Outcome {
-	if !c.hasTerminal() {
+	if !c.Kind.HasPrompt() {
 		return refuseWithUsage(c)
 	}
 	m, err := findOwnMessage(c, n, n > 0) // no ambiguity check is needed, because the prompt shows which message the number selected
@@ -147,7 +147,7 @@ func runDelete(c Call) Outcome {
 // deletionOutcome returns the outcome of a change that deletes m. On a screen, the response quotes the start of m. It
 // fits in one row, so that another user's text cannot start a row.
 func deletionOutcome(c Call, change ops.Change, m history.Message) Outcome {
-	if !c.AtScreen {
+	if !c.Kind.IsTerminal() {
 		return c.toOutcome(change, nil)
 	}
 	text := m.Text
@@ -180,7 +180,7 @@ func searchHitID(c Call, n int) (at id.Event) {
 // isAmbiguousWithSearchHit reports whether the number n has two possible meanings: the nth last message, which is m,
 // or hit n of a search that the user was just shown.
 func isAmbiguousWithSearchHit(c Call, n int, m history.Message) bool {
-	return c.hasTerminal() && c.Warned == hitsShown && !searchHitID(c, n).IsZero() && searchHitID(c, n) != m.ID
+	return c.Kind.HasPrompt() && c.Warned == hitsShown && !searchHitID(c, n).IsZero() && searchHitID(c, n) != m.ID
 }
 
 // deleteSearchHit deletes hit n of the last /search. The message may be in any of the user's places.
@@ -195,7 +195,7 @@ func deleteSearchHit(c Call, n int) Outcome {
 	}
 	out := deletionOutcome(c, c.actor().Delete(r), r.Message)
 	// a program gets a confirmation only if it will not see the deletion event
-	if _, private := ops.Partner(r.Place, c.Who); !c.AtScreen && r.Place != c.Place && (!private || c.Focus) {
+	if _, private := ops.Partner(r.Place, c.Who); !c.Kind.IsTerminal() && r.Place != c.Place && (!private || c.Focus) {
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
 	return out

@@ -94,7 +94,7 @@ func helpOverview(c Call) string {
 	const column = 8 // column where the commands start
 	rows := []string{c.wrapText(c.Lang.Text("Type to talk. /help COMMAND explains a command, and /help keys lists the keys. Alt-Up " +
 		"selects a message to reply to. Tab completes, Ctrl-D leaves."))}
-	if c.AtScreen {
+	if c.Kind.IsTerminal() {
 		rows = append(rows, c.wrapText(c.Lang.Text("@all calls the room, also on phones: /help call, /help push")))
 	}
 	rows = append(rows, wrapItems(c.Width, column, padRight(column, c.Lang.Text("common")), commonCommands, " "))

@@ -99,7 +99,7 @@ func mergeTimeWords(c Call) (joined []string) {
 // be given without #, even if the name looks like a date. If ok is false and refusal is empty, the caller should show
 // the usage.
 func parseHistoryArgs(c Call) (b Bookmark, refusal string, ok bool) {
-	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == "" && !c.AtScreen}
+	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == "" && !c.Kind.IsTerminal()}
 	var named, more bool
 	for _, word := range mergeTimeWords(c) {
 		n, notNumber := amount.Number(word)
@@ -206,7 +206,7 @@ func (b *Bookmark) pageFooter(c Call, shown int, missing chathistory.Missing, fi
 		return lang.New("For later ones: /history more")
 	case more && int64(shown) < b.pageSize:
 		return lang.New("These are the last %s. For older ones: /history more", texts.FormatCount(shown))
-	case more && c.Person: // a program that got the requested number of messages needs no hint
+	case more && c.Kind.CanConfirm(): // a program that got the requested number of messages needs no hint
 		return lang.New("For older ones: /history more")
 	case shown > 0 || missing.Unavailable != nil:
 		return nil

@@ -31,7 +31,7 @@ func runSlashKey(c Call) Outcome {
 		return removeKey(c, rest)
 	case ok:
 		// only a terminal can redeem a code, so other clients are not asked to confirm
-		if err := c.actor().ConfirmRedeemKeyCode(code); err != nil && c.hasTerminal() {
+		if err := c.actor().ConfirmRedeemKeyCode(code); err != nil && c.Kind.HasPrompt() {
 			return c.errorOutcome(err)
 		}
 		return Outcome{Code: code}
@@ -115,7 +115,7 @@ func listKeys(c Call) Outcome {
 			facts = append(facts, c.Lang.Text("not on the allowlist"))
 		}
 		prefix := string(k.Print) + "  "
-		if c.hasTerminal() && len(prefix+facts[0]) >= c.Width {
+		if c.Width > 0 && len(prefix+facts[0]) >= c.Width {
 			rows = append(rows, string(k.Print))
 			prefix = "  "
 		}

@@ -135,7 +135,7 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 // placesToSearch returns the user's places with their messages in memory. A person also gets the messages from before
 // they joined a room, because a first entry lists those.
 func placesToSearch(c Call, st *fsm.State) []mention.Place {
-	if !c.AtScreen {
+	if !c.Kind.IsTerminal() {
 		return mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, c.readPositionFunc())
 	}
 	places := mention.UnreadPlaces(st, c.Who, c.readPositionFunc())

@@ -190,7 +190,7 @@ func makeCurrentRoomPrivate(c Call) Outcome {
 	readers := func() string { return describeReaders(c, c.actor().PrivateRoomReaders(c.Place)) }
 	out := c.toOutcome(c.actor().SetPrivate(true))
 	switch {
-	case out.Refused || !c.Person:
+	case out.Refused || !c.Kind.CanConfirm():
 	case out.Propose != nil:
 		out.Done = readers
 	default:

@@ -26,7 +26,7 @@ func newSlashPickCommand() Command {
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
 func runSlashPick(c Call) Outcome {
-	if !c.Person || c.Target.Shown.IsZero() {
+	if !c.Kind.CanConfirm() || c.Target.Shown.IsZero() {
 		return c.refusef("/pick needs a terminal.")
 	}
 	m, err := resolveSlashPickArgument(c)

@@ -46,9 +46,9 @@ func describeSubscription(c Call) string {
 	switch {
 	case prefs.PushExposed:
 		return address + "\n" + texts.PushRenewal(c.Lang, prefs)
-	case c.Brief && withText: // The address comes last for a person, so that it fits on one screen with the QR code.
+	case c.Kind.IsTerminal() && withText: // The address comes last for a person, so that it fits on one screen with the QR code.
 		return c.Lang.Text("A push shows the message, so the ntfy server can read it. /notify test sends one.") + "\n" + address
-	case c.Brief:
+	case c.Kind.IsTerminal():
 		return c.Lang.Text("A push shows who wrote to you. /set push text adds the message. /notify test sends one.") + "\n" + address
 	case withText:
 		return address + "\n" + c.Lang.Text("It shows the message, so the ntfy server can read it. /notify test tries it.")

@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/lang"
 )
 
@@ -46,7 +47,10 @@ func TestShorteningRetentionAsksUserToConfirmErasure(t *testing.T) {
 	w.renew(1)
 	run := func(line string, person bool, warned string) Outcome {
 		c := w.newCall("alice")
-		c.Person, c.Warned = person, warned
+		c.Warned = warned
+		if !person {
+			c.Kind = clientkind.Pipe
+		}
 		return Parse(line).Run(c)
 	}
 	for _, line := range []string{"/keep 1min", "/keep nothing"} {
@@ -89,7 +93,6 @@ func TestCommandsThatEraseMessagesReportHowMany(t *testing.T) {
 		"/forget":       "That also erases 2 messages of other users.",
 	} {
 		c := w.newCall("alice")
-		c.Person = true
 		out := Parse(line).Run(c)
 		if out.Propose != nil {
 			out.Answer = out.Done()

@@ -68,7 +68,7 @@ func roomTable(c Call, list []ops.ListedRoom) string {
 		}
 		rows = append(rows, []string{r.Row.Name, you, texts.FormatCount(r.Members), texts.FormatCount(r.Connected), unread[r.Row.Name].String(), key, r.Topic})
 	}
-	if c.AtScreen && c.Unanswered != nil {
+	if c.Kind.IsTerminal() && c.Unanswered != nil {
 		rows = append(rows, conversationRows(c)...)
 	}
 	columns := []render.Column{

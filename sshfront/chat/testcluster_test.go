@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
 	"moniker/test/support/memlog"
@@ -211,7 +212,10 @@ func (w *testCluster) newCall(name string) Call {
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
 	c.Now, c.Searched, c.Archive = w.Wall(), u.searched, &w.Archive
 	c.Bookmark = u.bookmark
-	c.Person, c.AtScreen = true, !w.isScript
+	c.Kind = clientkind.Terminal
+	if w.isScript {
+		c.Kind = clientkind.Script
+	}
 	c.View = func(f func(*fsm.State)) { f(w.State) }
 	return c
 }

@@ -108,7 +108,7 @@ func runSlashNames(c Call) Outcome {
 		return refuse(notInRoomText(c, place))
 	}
 	readers := c.actor().PrivateRoomReaders(place)
-	if c.AtScreen && len(readers) > 0 {
+	if c.Kind.IsTerminal() && len(readers) > 0 {
 		return answer(c.staleStateWarning() + texts.JoinSentences(c.Lang.Text("%s is private.", place), describeReaders(c, readers)))
 	}
 	// programs parse the first line, so it has the same form in every room
@@ -313,7 +313,7 @@ func (n *whoisInfo) format(c Call) string {
 	}
 	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), wrapItems(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
 	expiry := n.leaseText(c)
-	if !c.AtScreen { // Only scripts have a use for the fencing token.
+	if !c.Kind.IsTerminal() { // Only scripts have a use for the fencing token.
 		expiry = c.Lang.Text("%s (token %s)", expiry, n.Token)
 	}
 	words(c.Lang.Text("  name    "), expiry)
@@ -341,7 +341,7 @@ func (n *whoisInfo) presenceText(c Call) string {
 		return c.Lang.Text("has no access to this server")
 	case !n.present && n.leftAt == 0:
 		return c.Lang.Text("not connected")
-	case !n.present && c.AtScreen:
+	case !n.present && c.Kind.IsTerminal():
 		return c.Lang.Text("not connected, went offline at %s", c.actor().FormatDayAndTime(n.leftAt))
 	case !n.present:
 		return c.Lang.Text("not connected, left at %s", c.actor().FormatDayAndTime(n.leftAt))

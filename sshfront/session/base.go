@@ -12,6 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
@@ -37,26 +38,12 @@ type receiptConn interface {
 	Receipt(limit time.Duration) bool
 }
 
-// clientKind is the type of client that a session serves.
-type clientKind byte
-
-const (
-	terminal  clientKind = iota // a user with an ordinary SSH client
-	pipe                        // a program, which answers no questions and has no prompt
-	resumable                   // a user with the "moniker chat" client, which can resume on another node
-	script                      // a program whose pty has neither size nor modes; it has a prompt, but does not look at it
-)
-
-// isProgram reports whether the client is known to be a program. Such a client does not paste, does not continue a
-// line of an earlier terminal, and leaves its user's drafts alone.
-func (k clientKind) isProgram() bool { return k == pipe || k == script }
-
 // base holds the state that all components of a session share.
 type base struct {
 	host      *host.Host
 	client    *Client
 	conn      Conn
-	kind      clientKind
+	kind      clientkind.Kind
 	ctx       context.Context // canceled when the SSH channel closes
 	tasks     sync.WaitGroup  // goroutines that wait for the cluster or the client
 	inbox     inbox
@@ -144,7 +131,7 @@ func (b *base) mustHoldInput() bool {
 // idempotency keys and the user is still at this terminal.
 func (b *base) returnQueuedLinesToPrompt() {
 	isFirst := len(b.queue.Returned()) == 0
-	if b.kind == resumable || !b.queue.HoldWaiting() || !isFirst {
+	if b.kind == clientkind.Resumable || !b.queue.HoldWaiting() || !isFirst {
 		return
 	}
 	if b.screen.Editor.Blank() {
@@ -198,7 +185,7 @@ func (b *base) otherNodesHint(introduction string) string {
 // texts returns a message formatter for the user's language and time zone.
 func (b *base) texts() texts.User {
 	u, s := b.user.Texts(), b.screen
-	u.Terminal = b.kind != pipe
+	u.Kind = b.kind
 	u.Clock = func(at id.Wall) string { return s.FormatTime(at) + " " + s.Zone() }
 	return u
 }
@@ -211,8 +198,6 @@ func (b *base) commandContext() chat.Call {
 	c.Drafts = b.titlesOfPlacesWithDrafts
 	c.Round = b.cycleStart
 	c.Warned = b.pendingConfirmation
-	c.AtScreen = b.screen.HasViewer()
-	c.Brief = b.screen.IsPerson
 	c.Sent = b.selector.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()

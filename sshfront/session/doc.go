@@ -41,29 +41,23 @@
 //
 // # Kinds of client
 //
-// A session serves one of four kinds of client (clientKind). A terminal is an SSH client with a pty. A resumable client
-// is "moniker chat". A script has a pty with neither size nor modes, as `ssh -tt` with piped input does. A pipe has no
-// pty. Released scripts depend on these differences, so the kinds cannot be merged.
+// A session serves four of the kinds in package clientkind. Terminals and "moniker chat" get one wording, whatever
+// the terminal can do. Scripts and pipes get output that they can parse.
 //
-//	                                    terminal      resumable     script           pipe          decided by
-//	must confirm risky actions          yes           yes           yes              no            Client.IsHuman
-//	gives receipts                      yes           yes           yes              no            Screen.IsPipe
-//	a pause ends the doubt              yes (1)       no            yes (1)          no            Queue.MayBeScript
-//	a line in doubt is                  held          held          refused (1)      refused       Queue.HoldIfRoom
-//	a held line outlasts the next one   yes (1)       no            yes (1)          -             Screen.IsPerson
-//	long notices, and a plain prompt    yes (1)       no            yes (1)          yes           Screen.IsPerson
-//	unbracketed pastes are detected     yes           yes           no               no            clientKind.isProgram
-//	drafts are saved and restored       yes           yes           no               no            clientKind.isProgram
-//	printing marks a message as read    no (2)        no (2)        yes              yes           Screen.HasViewer
-//	if the queue is full, input         stays typed   pauses        pauses           pauses        canAcceptInput
-//	after an outage, unsent text is     held          sent          held             refused       Queue.HoldWaiting
-//	at EOF, an unfinished line is       refused (3)   a draft       refused (4)      sent          handleEOF
-//	a failed node's session             ends          resumes       ends             ends          shutdown.run
-//	refusals go to                      the screen    the screen    the screen       stderr        Screen.ShowRefusal
+//	                                    terminal      resumable     script           pipe
+//	must confirm risky actions          yes           yes           yes              no
+//	gives receipts                      yes           yes           yes              no
+//	a line in doubt is                  held          held          refused          refused
+//	unbracketed pastes are detected     yes           yes           no               no
+//	drafts are saved and restored       yes           yes           no               no
+//	printing marks a message as read    no            no            yes              yes
+//	if the queue is full, input         stays typed   pauses        pauses           pauses
+//	after an outage, unsent text is     held          sent          held             refused
+//	at EOF, an unfinished line is       a draft       a draft       refused (1)      sent
+//	a failed node's session             ends          resumes       ends             ends
+//	refusals go to                      the screen    the screen    the screen       stderr
 //
-// (1) Until the client answers the probe of character widths, which shows that it is a person's terminal. (2) Yes, if
-// the client names no terminal type. (3) Also saved as a draft, if the pty has a size and modes. (4) Sent, if the
-// script has ended its lines only with line feeds.
+// (1) Sent, if the script has ended its lines only with line feeds.
 //
 // # The path of a typed line
 //

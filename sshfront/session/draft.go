@@ -94,7 +94,7 @@ func (d *draftManager) unsentLines() (lines []string) {
 
 // saveToCluster stores drafts in the cluster. It must be called before the session leaves its seat.
 func (d *draftManager) saveToCluster(all []queue.Draft) {
-	if !d.user.Named() || d.kind.isProgram() || d.client.Identity().Guest() {
+	if !d.user.Named() || !d.kind.IsTerminal() || d.client.Identity().Guest() {
 		return
 	}
 	for _, p := range all {
@@ -141,7 +141,7 @@ func (d *draftManager) deleteSaved(k savedDraft) {
 // placeOfNewestSavedDraft returns the place of the newest saved draft and, for a direct conversation, the partner's
 // nickname. It returns empty strings if the user has already typed something else.
 func (d *draftManager) placeOfNewestSavedDraft() (place, with string) {
-	if all := d.loadSaved(); len(all) > 0 && !d.kind.isProgram() && len(d.queue.Drafts()) == 0 && d.queue.Idle() {
+	if all := d.loadSaved(); len(all) > 0 && d.kind.IsTerminal() && len(d.queue.Drafts()) == 0 && d.queue.Idle() {
 		return all[0].Place, all[0].with
 	}
 	return "", ""
@@ -150,7 +150,7 @@ func (d *draftManager) placeOfNewestSavedDraft() (place, with string) {
 // restoreSaved restores the drafts saved in the cluster to their places after a login. Drafts that exceed this
 // terminal's limits stay in the cluster.
 func (d *draftManager) restoreSaved() {
-	if d.kind.isProgram() {
+	if !d.kind.IsTerminal() {
 		return
 	}
 	var here, left bool

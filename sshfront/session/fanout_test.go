@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/scheduler/schedulertest"
@@ -24,7 +25,7 @@ func TestEventWakesOnlyAffectedSessions(t *testing.T) {
 		var woken atomic.Bool
 		client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
 		client.Identify()
-		zoe := client.NewAttachment(host.Terminal, func() {}, func() { woken.Store(true) })
+		zoe := client.NewAttachment(clientkind.Terminal, func() {}, func() { woken.Store(true) })
 		defer zoe.Close(fsm.LinkLost, "", time.Second)
 		zoe.NewReader().LookAt(room.Lobby)
 		if _, err := zoe.Login(t.Context(), nameOf("zoe")); err != nil {
@@ -82,7 +83,7 @@ func (e *testEnv) loginOnLeader(name string, number int) id.Session {
 func (e *testEnv) loginBot(t *testing.T) (*host.Attachment, *host.Reader) {
 	client := e.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
 	client.Identify()
-	bot := client.NewAttachment(host.Bot, func() {}, func() {})
+	bot := client.NewAttachment(clientkind.Bot, func() {}, func() {})
 	answer, err := bot.Login(t.Context(), nameOf("zoe"))
 	if err != nil {
 		t.Fatal(err)
@@ -182,7 +183,7 @@ func TestSessionWaitsForSchedulerAtLoginAtWakeupAndAtLogout(t *testing.T) {
 		var seat, events, returned atomic.Bool
 		client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
 		client.Identify()
-		zoe := client.NewAttachment(host.Terminal, func() { seat.Store(true) }, func() { events.Store(true) })
+		zoe := client.NewAttachment(clientkind.Terminal, func() { seat.Store(true) }, func() { events.Store(true) })
 		for _, step := range []struct {
 			name   string
 			act    func()

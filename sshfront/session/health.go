@@ -3,6 +3,7 @@ package session
 import (
 	"time"
 
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -31,7 +32,7 @@ func (n outageNotifier) check(now time.Time) {
 // showOutageOver notifies the user that the node serves again. stalled means that its disk caused the outage.
 func (n outageNotifier) showOutageOver(stalled bool, lasted lang.Span) {
 	switch {
-	case n.kind == resumable:
+	case n.kind == clientkind.Resumable:
 	case stalled:
 		n.screen.ShowSystem(n.screen.Text("The disk of %s works again after %s.", n.host.NodeName, lasted), false)
 	default:
@@ -50,7 +51,7 @@ func (n outageNotifier) showOutage(removed bool) {
 		}
 		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
 		n.lifecycle.finish(endNodeLost)
-	case n.kind == resumable: // "moniker chat" fails over by itself, so showing the outage in the status row is enough.
+	case n.kind == clientkind.Resumable: // "moniker chat" fails over by itself, so showing the outage in the status row is enough.
 	case level == Waiting && n.outage.Disk:
 		n.screen.ShowSystem(u.Lang.Text("The disk of %s is stalled. What you type waits here, unsent.", node), true)
 	case level == Waiting:

@@ -23,7 +23,7 @@ func (b *base) showPushQRCode() {
 // the result is printed before the session ends.
 func (b *base) testNotifications(l chat.Line) {
 	testPush := host.PushTest(b.client, b.screen.Prefs.Lang)
-	wantsDesktop := b.screen.NotificationsEnabled() || !b.screen.HasViewer()
+	wantsDesktop := b.screen.NotificationsEnabled() || !b.kind.IsTerminal()
 	if testPush == nil || (wantsDesktop && b.screen.CanNotify()) {
 		b.screen.SendTestNotifications()
 	}
@@ -33,7 +33,7 @@ func (b *base) testNotifications(l chat.Line) {
 		}
 		return
 	}
-	waits := !b.screen.HasViewer() && !b.queue.Busy()
+	waits := !b.kind.IsTerminal() && !b.queue.Busy()
 	if waits {
 		b.queue.StartRequest(l, false)
 	}

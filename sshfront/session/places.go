@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/reading"
@@ -97,11 +98,11 @@ func (n navigator) initialRoom() string {
 	first := room.Lobby
 	newest := id.Event{}
 	n.host.View(func(st *fsm.State) {
-		if n.kind == pipe && st.Rooms().In(room.Lobby, who) {
+		if n.kind == clientkind.Pipe && st.Rooms().In(room.Lobby, who) {
 			return
 		}
 		for _, d := range slices.Backward(st.Drafts().All(who)) {
-			if n.kind != pipe && st.Rooms().In(d.Place, who) && st.DraftFits(d) {
+			if n.kind != clientkind.Pipe && st.Rooms().In(d.Place, who) && st.DraftFits(d) {
 				first = d.Place
 				return
 			}
@@ -165,7 +166,7 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 	if followsMessages && place != began {
 		n.cycleStart = began
 	}
-	unnamedPart := command.Parts() && !n.queue.MayBeScript() // A script knows where /part leads.
+	unnamedPart := command.Parts() && n.kind.IsTerminal() // A script knows where /part leads.
 	n.queue.Switched(!followsMessages && !unnamedPart)
 }
 
@@ -174,7 +175,7 @@ func (n navigator) enterRequestedPlace(command chat.Line, place, partner string)
 func (n navigator) handleFailedCommand(command chat.Line) {
 	switch {
 	case !command.Moves():
-	case command.Next() && n.kind != pipe: // Nothing is unread.
+	case command.Next() && n.kind != clientkind.Pipe: // Nothing is unread.
 	case command.Parts() && n.pendingConfirmation != "":
 		n.queue.SwitchPostponed()
 	default:

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
@@ -69,7 +70,7 @@ func (r *lineRunner) throttleLine(l chat.Line) bool {
 		r.lifecycle.extendLinger(now)
 		return false
 	}
-	if r.kind == pipe && !r.warned {
+	if r.kind == clientkind.Pipe && !r.warned {
 		r.warned = true
 		r.screen.ShowHint(r.screen.Text("Rate limit: %s.", r.rateLimitText(l)))
 	}
@@ -108,7 +109,7 @@ type retryState struct {
 func (r *lineRunner) ensureRetrySafe(l chat.Line) bool {
 	p := &r.retry
 	switch {
-	case r.kind != resumable:
+	case r.kind != clientkind.Resumable:
 		return true
 	case p.awaitingAck:
 		return false
@@ -155,11 +156,11 @@ func (r *lineRunner) updatePartnerNick(with string) {
 // the user typed them on the assumption that the refused line had been sent. astray is true if the line was refused
 // because its audience is uncertain.
 func (r *lineRunner) returnRefusedLineToPrompt(l chat.Line, explanation string, astray bool) {
-	if r.kind == pipe {
+	if r.kind == clientkind.Pipe {
 		r.screen.ShowRefusal(r.screen.Text("Not sent: %s", l.Typed) + "\n" + explanation)
 		return
 	}
-	if overtaken := astray && r.screen.IsPerson && !r.queue.Idle(); !overtaken {
+	if overtaken := astray && r.kind.IsTerminal() && !r.queue.Idle(); !overtaken {
 		explanation = r.screen.Text("%s What you typed is back in your prompt.", explanation)
 	}
 	r.screen.ShowUnsent(explanation)
@@ -179,7 +180,7 @@ func (r *lineRunner) runCommand(l chat.Line) {
 	if l.Moves() {
 		r.sentHere = id.Event{}
 	}
-	if r.kind == pipe { // A program has no screen, so its commands refer to its last message in the current place.
+	if r.kind == clientkind.Pipe { // A program has no screen, so its commands refer to its last message in the current place.
 		l.Target.Own = r.sentHere
 	}
 	if l.Private() {
@@ -286,7 +287,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		}
 		r.queue.Requeue()
 		r.returnQueuedLinesToPrompt()
-	case err != nil && r.kind == resumable: // The client still has the line, and the next node determines its outcome.
+	case err != nil && r.kind == clientkind.Resumable: // The client still has the line, and the next node determines its outcome.
 		r.queue.Requeue()
 		r.lifecycle.finish(endOutcomeUnknown)
 	case err != nil:

@@ -3,6 +3,8 @@ package session
 import (
 	"bytes"
 	"strings"
+
+	"moniker/sshfront/internal/clientkind"
 )
 
 // pasteStart begins a bracketed paste.
@@ -32,7 +34,7 @@ func (k *keyboard) checkLineEnds(p []byte) {
 func (k *keyboard) enterDraftByLines() bool {
 	draft := k.screen.Editor.Live()
 	damaged := k.paste.truncated || draft.Garbled || draft.Paste
-	if k.kind != script || k.lineEnds.sentCR || draft.Draft == "" || damaged || k.queue.IsDraftInDoubt() {
+	if k.kind != clientkind.Script || k.lineEnds.sentCR || draft.Draft == "" || damaged || k.queue.IsDraftInDoubt() {
 		return false
 	}
 	k.queue.Prompt.Rewrite("")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/resume"
 )
@@ -37,7 +38,7 @@ type shutdown struct {
 // written. It returns the exit status.
 func (s shutdown) run() int {
 	s.reason = s.lifecycle.reason
-	if s.kind == resumable && s.reason.isNodeFailure() {
+	if s.kind == clientkind.Resumable && s.reason.isNodeFailure() {
 		return s.endForFailover()
 	}
 	if s.reason == endInputClosed && !s.user.Named() && !(s.lifecycle.isClientAway() && s.queue.Idle()) {
@@ -59,13 +60,13 @@ func (s shutdown) run() int {
 	s.screen.Out.StartWriter()
 	s.reportFinalReadPositions()
 	// When its window is closed, ssh may send EOF and still answer a ping before it exits.
-	windowClosed := s.reason == endInputClosed && s.keyboard.ended && s.screen.Interactive()
+	windowClosed := s.reason == endInputClosed && s.keyboard.ended && s.kind.IsTerminal()
 	if s.reason == endLinkLost || s.reason == endServerStopping || windowClosed {
 		s.drafts.saveToCluster(unsent)
 	}
 	s.detach()
 	exit, trailer := s.exitStatus(), []byte(nil)
-	if s.kind == resumable {
+	if s.kind == clientkind.Resumable {
 		trailer = resume.AppendJSON(nil, resume.End, resume.Ending{Status: exit})
 	}
 	s.screen.Close(trailer)
@@ -94,7 +95,7 @@ func (s *shutdown) showDrafts() {
 func (s *shutdown) showUnsent() {
 	q := s.queue
 	named := s.user.Named()
-	stopped := s.reason == endServerStopping && s.kind == pipe
+	stopped := s.reason == endServerStopping && s.kind == clientkind.Pipe
 	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.Returned()) == 0 && !stopped) {
 		return
 	}
@@ -105,7 +106,7 @@ func (s *shutdown) showUnsent() {
 		s.screen.ShowRefusal(s.screen.Text("It is not known whether your last command was done."))
 	}
 	unsent := q.Drain()
-	piped := (s.kind == terminal || s.kind == script) && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
+	piped := (s.kind == clientkind.Terminal || s.kind == clientkind.Script) && s.keyboard.ended // An interactive user's Ctrl-D does not close the input.
 	if draft := strings.TrimSpace(s.screen.Editor.Typed()); piped && draft != "" {
 		unsent = slices.Insert(unsent, 0, draft)
 		q.Prompt.Rewrite("")
@@ -123,7 +124,7 @@ func (s *shutdown) showUnsent() {
 	q.StatusHint = ""
 	s.status.update()
 	unexpected := s.reason == endServerStopping || s.reason == endNodeLost || s.reason == endByCluster
-	if draft := s.screen.Editor.Typed(); unexpected && draft != "" && s.kind != pipe {
+	if draft := s.screen.Editor.Typed(); unexpected && draft != "" && s.kind != clientkind.Pipe {
 		s.screen.ShowResponse(s.screen.Text("Not sent: %s", draft))
 	}
 	if busy {
@@ -163,10 +164,10 @@ func (s *shutdown) detach() {
 	u, released := s.texts(), s.reason == endNickReleased
 	err := s.user.Close(s.reason.detachMode(), s.reason.String(), s.detachTimeout())
 	switch {
-	case s.kind == pipe && released && err != nil:
+	case s.kind == clientkind.Pipe && released && err != nil:
 		s.screen.ShowRefusal(u.NameAfter(true, err))
 		s.exit = exitUnknown
-	case s.kind == pipe:
+	case s.kind == clientkind.Pipe:
 	case s.reason == endNoNick:
 		s.screen.ShowResponse(s.screen.Text("You have chosen no nickname, so this session has ended."))
 	case s.reason.isUserInitiated() && u.Name.Key != "":
@@ -193,11 +194,11 @@ func (s *shutdown) exitStatus() int {
 		exit = exitUnknown
 	}
 	switch {
-	case s.kind != pipe && s.reason == endServerStopping:
+	case s.kind != clientkind.Pipe && s.reason == endServerStopping:
 		return exitBroken
-	case s.kind == pipe && s.runner.outcomeUnknown:
+	case s.kind == clientkind.Pipe && s.runner.outcomeUnknown:
 		return exitUnknown
-	case s.screen.HadRefusal(), s.kind == script && s.queue.HasDropped:
+	case s.screen.HadRefusal(), s.kind == clientkind.Script && s.queue.HasDropped:
 		return max(exit, exitRefused)
 	}
 	return exit

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 )
 
@@ -42,7 +43,7 @@ func (s *suspender) suspend() {
 	s.login.absence = reattachState{name: s.user.Name(), since: s.lastHeard}
 	s.drafts.snapshotUnsent()
 	s.drafts.saveToCluster(s.queue.Drafts()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
-	if s.kind != pipe {
+	if s.kind != clientkind.Pipe {
 		s.queue.HoldWaiting() // The user may move to another terminal before these lines can be sent.
 	}
 	s.clearNick("the client is silent")

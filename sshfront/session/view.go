@@ -28,7 +28,7 @@ func (v *view) Target() chat.Target {
 	if v.isInputStale() {
 		return v.beforeAbsence
 	}
-	if v.screen.IsPipe() { // a program does not look at a screen
+	if !v.screen.Kind.HasPrompt() { // a program does not look at a screen
 		return chat.Target{Shown: v.timeline.LastShownEvent()}
 	}
 	return v.timeline.DefaultTarget()

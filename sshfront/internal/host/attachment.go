@@ -11,21 +11,11 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
-)
-
-// Way identifies the interface through which a user is connected: a terminal, a pipe, an exec command or a bot.
-type Way string
-
-// These are the ways in which a user can be connected. The string values appear in the log.
-const (
-	Terminal Way = "terminal" // includes `moniker chat`
-	Pipe     Way = "pipe"     // lines that are piped into `ssh -T`
-	Command  Way = "command"  // exec command, whose login and logout are not announced
-	Bot      Way = "bot"
 )
 
 // CommandBuilder builds a state machine command from a session ID and the fencing token of the session's nickname.
@@ -36,7 +26,6 @@ type Attachment struct {
 	Access Access // refreshed by RefreshAccess
 
 	client     *Client
-	way        Way
 	seat       atomic.Pointer[Seat]
 	name       lease.Nick // nickname as shown to the user; zero until a claim is granted
 	onSeat     func()
@@ -52,8 +41,9 @@ type Attachment struct {
 // nothing: fsm.Attach is proposed only when Login or PrepareClaim claims the first nickname. onSeat is called when
 // the seat or the node's health changes, and onEvents when there may be events for the user. Neither callback may
 // block. The caller must call Close.
-func (c *Client) NewAttachment(way Way, onSeat, onEvents func()) *Attachment {
-	a := &Attachment{client: c, way: way, onSeat: onSeat, subscriber: subscriber{wake: onEvents}}
+func (c *Client) NewAttachment(kind clientkind.Kind, onSeat, onEvents func()) *Attachment {
+	c.kind = kind
+	a := &Attachment{client: c, onSeat: onSeat, subscriber: subscriber{wake: onEvents}}
 	a.openSeat()
 	return a
 }
@@ -85,14 +75,18 @@ func (a *Attachment) openSeat() {
 		seat.From(from.String())
 	}
 	switch s, knows := seat.(botOrPipeSeat); {
-	case a.way == Command:
+	case c.kind == clientkind.Command:
 		seat.ForCommand()
-	case a.way == Bot && knows:
+	case a.usesBotProtocol() && knows:
 		s.ForBot()
-	case a.way == Pipe && knows:
+	case c.kind == clientkind.Pipe && knows:
 		s.ForPipe()
 	}
 	a.seat.Store(&seat)
+}
+
+func (a *Attachment) usesBotProtocol() bool {
+	return a.client.kind == clientkind.Bot || a.client.kind == clientkind.Bridge
 }
 
 // Client returns the client that is attached.
@@ -186,7 +180,7 @@ func (a *Attachment) RefreshAccess() {
 func (a *Attachment) updateSubscriptions() {
 	who := a.client.who
 	groups := append(make([]subscriberGroup, 0, 8), subscriberGroup{}, userGroup(who))
-	terminal := a.way == Terminal || a.way == Pipe
+	terminal := a.client.kind.HasPrompt() || a.client.kind == clientkind.Pipe
 	if a.hasReader {
 		for _, name := range a.Access.Rooms {
 			if terminal || a.place == "" || a.place == name {
@@ -195,7 +189,7 @@ func (a *Attachment) updateSubscriptions() {
 			switch {
 			case terminal && a.place == name:
 				groups = append(groups, subscriberGroup{groupScreen, name})
-			case a.way == Bot || a.place == name:
+			case a.usesBotProtocol() || a.place == name:
 				groups = append(groups, subscriberGroup{groupRecords, name})
 			}
 		}
@@ -203,7 +197,7 @@ func (a *Attachment) updateSubscriptions() {
 	if partner, private := ops.Partner(a.place, who); private && terminal {
 		groups = append(groups, subscriberGroup{groupScreen, string(partner)})
 	}
-	if a.way == Bot {
+	if a.usesBotProtocol() {
 		groups = append(groups, subscriberGroup{kind: groupLogins})
 	}
 	a.client.host.fanout.subscribe(&a.subscriber, groups)
@@ -218,7 +212,7 @@ func (a *Attachment) Again() {
 // Otherwise it returns the time at which the request will be allowed.
 func (a *Attachment) Wait(cost Cost, now time.Time) time.Time {
 	h := a.client.host
-	at := h.tryAcquireToken(limiterKey{a.client.who, cost, a.way != Terminal}, now)
+	at := h.tryAcquireToken(limiterKey{a.client.who, cost, !a.client.kind.HasPrompt()}, now)
 	if !at.IsZero() && !a.throttled {
 		h.counts.throttled.Add(1)
 	}
@@ -253,7 +247,7 @@ func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done f
 // Actor returns an ops.Actor for the session's user, with no place set.
 func (a *Attachment) Actor() ops.Actor {
 	actor := a.client.Actor()
-	actor.Nick, actor.IsHuman = a.name, a.client.IsHuman
+	actor.Nick, actor.Kind = a.name, a.client.kind
 	return actor
 }
 
@@ -274,8 +268,8 @@ func (a *Attachment) SetLang(l lang.Lang) { a.client.SetLang(l) }
 // Log logs what the user did, or what happened to their session.
 func (a *Attachment) Log(what string, more ...any) {
 	args := []any{"name", a.name.Display, "key", id.Short(a.client.who), "session", a.Seat().Holds().Session.Short(), "from", a.client.addr}
-	if a.way != Terminal {
-		args = append(args, "way", string(a.way))
+	if !a.client.kind.HasPrompt() {
+		args = append(args, "way", string(a.client.kind))
 	}
 	a.client.host.Logger.Info(what, append(args, more...)...)
 }

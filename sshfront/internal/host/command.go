@@ -11,6 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
@@ -33,7 +34,7 @@ type CommandSession struct {
 // make its user look active and can use any nickname. The caller must call End.
 func (c *Client) NewCommandSession(passive bool) *CommandSession {
 	s := &CommandSession{Wake: NewSignal(), passive: passive}
-	s.Attachment = c.NewAttachment(Command, s.Wake.Raise, s.Wake.Raise)
+	s.Attachment = c.NewAttachment(clientkind.Command, s.Wake.Raise, s.Wake.Raise)
 	return s
 }
 

@@ -15,7 +15,7 @@
 //
 //	client.AwaitCatchUp(ctx, server)               wait until the state is recent enough
 //	reason := client.NotAdmitted()                 check admission
-//	user := client.NewAttachment(way, wake, wake)  open a local seat; nothing is proposed yet
+//	user := client.NewAttachment(kind, wake, wake) open a local seat; nothing is proposed yet
 //	defer user.Close(how, reason, timeout)
 //	user.Login(ctx, name)                          claim a nickname, which starts the session
 //	user.Wait(cost, now), user.Propose             or user.Do, which retries until there is an answer

@@ -42,7 +42,7 @@ type Limits struct {
 	Goodbye   time.Duration // timeout for notifying and detaching users at shutdown; default 3 s
 	Gather    time.Duration // window in which joins and leaves are merged into one line; default 1 min
 	Return    time.Duration // how long the status row reports that the user reconnected after a node failure; default 10 s
-	Glance    time.Duration // pause after which a script with a pty may continue behind a failed switch; default 500 ms
+	Glance    time.Duration // time that a person needs at least to notice a line in the prompt; default 500 ms
 	Paste     time.Duration // pause after which input no longer counts as part of a paste; default 1 s
 }
 

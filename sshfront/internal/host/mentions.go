@@ -15,7 +15,7 @@ import (
 func (c *Client) mentionRule() mention.Rule {
 	name := c.DefaultName().Display
 	r := fsm.Query(c.host.View, func(st *fsm.State) mention.Rule { return mention.NewRule(c.host.View, st, c.who, name) })
-	if !c.IsHuman {
+	if !c.kind.CanConfirm() {
 		r.IgnoreOwnMessages()
 	}
 	return r

@@ -119,7 +119,7 @@ func (s *rateLimiters) forceAcquireToken(b limiterKey, now time.Time) {
 func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
 	next, err := accepted.NextStep()
 	if next.Command != nil {
-		a.client.host.limiters.forceAcquireToken(limiterKey{a.client.who, CostWrite, a.way != Terminal}, time.Now())
+		a.client.host.limiters.forceAcquireToken(limiterKey{a.client.who, CostWrite, !a.client.kind.HasPrompt()}, time.Now())
 	}
 	return next, err
 }

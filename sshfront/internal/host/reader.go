@@ -134,7 +134,7 @@ func (r *Reader) next(head uint64, duringLapse bool) (b Batch, more bool) {
 	if len(events)+lost == 0 {
 		return b, false
 	}
-	if user.way != Terminal {
+	if !user.client.kind.HasPrompt() {
 		n := firstPageLen(events)
 		events, next = events[:n], next-uint64(len(events)-n)
 	}

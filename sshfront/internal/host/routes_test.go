@@ -7,14 +7,15 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/record"
 )
 
 // newRoomSubscriber returns a subscriber for the user zoe, who is a member of #here only and is viewing the given
 // place.
-func newRoomSubscriber(t *testing.T, way Way, place string) *subscriber {
+func newRoomSubscriber(t *testing.T, client clientkind.Kind, place string) *subscriber {
 	h := New(Config{Cluster: feedOnlyCluster{feed: &fake.Feed{}}})
-	a := &Attachment{client: &Client{host: h, who: "zoe"}, way: way, hasReader: true, place: place, Access: Access{Rooms: []string{"#here"}}}
+	a := &Attachment{client: &Client{host: h, who: "zoe", kind: client}, hasReader: true, place: place, Access: Access{Rooms: []string{"#here"}}}
 	a.subscriber.wake = func() {}
 	a.updateSubscriptions()
 	t.Cleanup(a.StopListening)
@@ -31,11 +32,11 @@ func TestOnlyBroadcastEventKindsWakeUnrelatedSessions(t *testing.T) {
 		turn.Forgotten,  // the messages are erased in all places
 	}
 	forBots := []turn.Kind{turn.Granted, turn.Attached, turn.Detached, turn.Renamed}
-	for way, l := range map[Way]*subscriber{Terminal: newRoomSubscriber(t, Terminal, "#here"),
-		Command: newRoomSubscriber(t, Command, "#here"), Bot: newRoomSubscriber(t, Bot, "")} {
+	for way, l := range map[clientkind.Kind]*subscriber{clientkind.Terminal: newRoomSubscriber(t, clientkind.Terminal, "#here"),
+		clientkind.Command: newRoomSubscriber(t, clientkind.Command, "#here"), clientkind.Bot: newRoomSubscriber(t, clientkind.Bot, "")} {
 		for _, kind := range turn.Kinds() {
 			e := &turn.Event{Kind: kind, Identity: "carol", Nick: "carol", To: "dave", Place: "#elsewhere"}
-			want := slices.Contains(forAll, kind) || way == Bot && slices.Contains(forBots, kind)
+			want := slices.Contains(forAll, kind) || way == clientkind.Bot && slices.Contains(forBots, kind)
 			if woken := l.isInAnyGroup(routeEvent(viewEmptyState, e)); woken != want {
 				t.Errorf("kind %d wakes a %s: %v", kind, way, woken)
 			}
@@ -44,7 +45,7 @@ func TestOnlyBroadcastEventKindsWakeUnrelatedSessions(t *testing.T) {
 }
 
 func TestBotsAndCommandsAreWokenForEveryDeliverableEvent(t *testing.T) {
-	bot, tail := newRoomSubscriber(t, Bot, ""), newRoomSubscriber(t, Command, "#here")
+	bot, tail := newRoomSubscriber(t, clientkind.Bot, ""), newRoomSubscriber(t, clientkind.Command, "#here")
 	for _, kind := range turn.Kinds() {
 		for _, e := range []*turn.Event{{Identity: "carol", To: "zoe"}, {Identity: "carol", To: "dave"}, {Identity: "zoe"}} {
 			e.Kind, e.Place = kind, "#here"

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
@@ -32,7 +33,7 @@ type Actor struct {
 	Room        string // the current room or, in a conversation, the room to return to
 	PartnerNick string // nickname of the conversation partner; empty in a room
 
-	IsHuman             bool   // set by the interface if a human can answer confirmation prompts
+	Kind                clientkind.Kind
 	PendingConfirmation string // key of the prompt that this action may confirm, see Refusal.ConfirmationKey
 	Screen                     // zero without a terminal
 }

@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/clientkind"
 )
 
 // wantReturned checks that err returns the line to its author, with a reason that contains text.
@@ -95,7 +96,7 @@ func TestReplyGoesToAuthorOfLastSeenDirectMessage(t *testing.T) {
 		"another user writes": {carolWrites, "bob", ""},
 		"program": {func(w *testCluster, a *Actor) {
 			carolWrites(w, a)
-			a.IsHuman = false
+			a.Kind = clientkind.Bot
 		}, "carol", ""},
 		"message is only in the history": {func(w *testCluster, a *Actor) {
 			carolWrites(w, a)

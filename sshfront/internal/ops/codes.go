@@ -40,7 +40,7 @@ func (a Actor) mayHavePendingKeyCodes() bool {
 // mayBeMistypedKeyCode reports whether a human may have entered text as a valid /key add code with a typo. Other users
 // could guess the code from such a text.
 func (a Actor) mayBeMistypedKeyCode(text string) bool {
-	return a.IsHuman && keycode.Resembles(text) && a.mayHavePendingKeyCodes()
+	return a.Kind.CanConfirm() && keycode.Resembles(text) && a.mayHavePendingKeyCodes()
 }
 
 // ConfirmNickIsNotKeyCode asks for confirmation if a free nickname may be a mistyped /key add code.

@@ -20,7 +20,7 @@ import (
 // needsConfirmation reports whether the actor must still confirm an action. Only humans must confirm, and repeating
 // the action right after the question counts as confirmation.
 func (a Actor) needsConfirmation(question string) bool {
-	return a.IsHuman && a.PendingConfirmation != question
+	return a.Kind.CanConfirm() && a.PendingConfirmation != question
 }
 
 // confirmationError returns a Refusal that asks the user to confirm an action by repeating it.

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/keycode"
 )
 
@@ -107,7 +108,7 @@ func TestConfirmationCoversOnlyItsOwnQuestion(t *testing.T) {
 				}
 			}
 			program := alice
-			program.IsHuman = false
+			program.Kind = clientkind.Bot
 			if err := q.run(program); err != nil {
 				t.Errorf("a program is asked: %v", err)
 			}
@@ -175,11 +176,11 @@ func TestMessagesOfIgnoredUsersCountAsLoss(t *testing.T) {
 }
 
 func TestErasingAccountNeedsItsCodeEvenFromPrograms(t *testing.T) {
-	for _, human := range []bool{true, false} {
+	for _, client := range []clientkind.Kind{clientkind.Terminal, clientkind.Pipe} {
 		w := newTestCluster(t)
 		w.mustApply(testIncarnation, fsm.SetSetting{Name: setting.Forget, Value: 1})
 		a := w.beginLine("#lobby")
-		a.IsHuman = human
+		a.Kind = client
 		text, question, err := a.EraseAccountPrompt()
 		if err != nil || !strings.HasSuffix(text, question) {
 			t.Fatalf("%q, %v", text, err)

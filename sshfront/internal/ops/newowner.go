@@ -18,9 +18,9 @@ import (
 func (a Actor) CheckNickOwner(action string, current lease.Status) error {
 	question := action + current.Token.String()
 	switch {
-	case a.IsHuman && !a.needsConfirmation(question), !a.mayMeanEarlierOwner(current):
+	case a.Kind.CanConfirm() && !a.needsConfirmation(question), !a.mayMeanEarlierOwner(current):
 		return nil
-	case !a.IsHuman:
+	case !a.Kind.CanConfirm():
 		return newRefusal(fsm.NotTheirs, "Not sent, because the nickname %s has passed to another user, with the key %s. "+
 			"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
 	}
@@ -34,7 +34,7 @@ func (a Actor) CheckNickOwner(action string, current lease.Status) error {
 // that nickname, or while a person was typing. The messages decide, because the owner log of a nickname covers only its
 // last few logins.
 func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
-	if !a.IsHuman {
+	if !a.Kind.CanConfirm() {
 		a.Target = Target{} // a program does not look at a screen, so all messages count
 	}
 	var changedUnseen, knowsEarlierOwner bool
@@ -55,7 +55,7 @@ func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
 	case found:
 		return partner != current.Owner
 	}
-	return knowsEarlierOwner && (a.IsHuman || !complete) // a person may have seen the nickname in a room
+	return knowsEarlierOwner && (a.Kind.CanConfirm() || !complete) // a person may have seen the nickname in a room
 }
 
 // lastDirectMessageWith returns the newest direct message that the actor has seen and in which the other user had the

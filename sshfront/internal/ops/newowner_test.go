@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/clientkind"
 )
 
 func TestProgramIsRefusedIfNickHasPassedSinceLastConversation(t *testing.T) {
@@ -50,7 +51,7 @@ func TestProgramIsRefusedIfNickHasPassedSinceLastConversation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newTestCluster(t)
 			a := w.beginLine("#lobby")
-			a.IsHuman = false
+			a.Kind = clientkind.Bot
 			if tc.archiveIsDown {
 				a.Archive = unreadableArchive{}
 			}

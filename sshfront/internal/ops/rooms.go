@@ -139,16 +139,16 @@ func (a Actor) Invite(who User) (Change, error) {
 		change.PredictedErr = newRefusal(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
 	case a.NoAccessNote(who) != "":
 		change.Note = a.fixedNoteFunc("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
-	case private && a.IsHuman && a.mayHaveMessages(a.Place):
+	case private && a.Kind.CanConfirm() && a.mayHaveMessages(a.Place):
 		change.Note = a.fixedNoteFunc("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
 	}
 	return change, nil
 }
 
 // InviteAll invites the owners of several nicknames, one per step. It invites no one if any nickname is invalid or
-// ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure. If
-// inOneRow is true, the last step names all invited users.
-func (a Actor) InviteAll(names []string, inOneRow bool) (Change, error) {
+// ambiguous. It skips users who are already members or invited, so it is safe to retry after a failure. At a
+// terminal, the last step names all invited users.
+func (a Actor) InviteAll(names []string) (Change, error) {
 	a.PendingConfirmation = "" // a confirmation covers only one nickname
 	var all []User
 	var skipped error
@@ -168,7 +168,7 @@ func (a Actor) InviteAll(names []string, inOneRow bool) (Change, error) {
 	}
 	switch {
 	case len(all) > 0:
-		return invitations{actor: a, inOneRow: inOneRow}.step(all)
+		return invitations{actor: a}.step(all)
 	case AsRefusal(skipped).Code == fsm.Exists:
 		return Change{}, newRefusal(fsm.Exists, "These users are already in %s, or invited.", a.Place)
 	}
@@ -178,7 +178,6 @@ func (a Actor) InviteAll(names []string, inOneRow bool) (Change, error) {
 // invitations is the progress of InviteAll.
 type invitations struct {
 	actor    Actor
-	inOneRow bool
 	invited  []string // the invited nicknames that no step has reported
 	refusals []string // why earlier steps were refused; they become the error of the last step
 }
@@ -203,7 +202,7 @@ func (v invitations) step(rest []User) (Change, error) {
 		return v.step(rest[1:])
 	}
 	accepted := v
-	if v.inOneRow && a.NoAccessNote(rest[0]) == "" {
+	if v.actor.Kind.IsTerminal() && a.NoAccessNote(rest[0]) == "" {
 		accepted.invited = append(v.invited, names[0])
 		change.Note = nil
 	}

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/test/support/memlog"
 )
 
@@ -89,7 +90,7 @@ func (w *testCluster) post(user, to, text string) id.Event {
 // beginLine returns alice at a terminal that has shown every event so far.
 func (w *testCluster) beginLine(place string) Actor {
 	who := testUser("alice").ID
-	a := Actor{View: func(f func(*fsm.State)) { f(w.State) }, Archive: &w.Archive, Who: who, Key: who.First(), Nick: testNick("alice"), IsHuman: true}
+	a := Actor{View: func(f func(*fsm.State)) { f(w.State) }, Archive: &w.Archive, Who: who, Key: who.First(), Nick: testNick("alice"), Kind: clientkind.Terminal}
 	a.Target = Target{Shown: w.post("carol", "#lobby", "tick")}
 	return a.WithPlace(place)
 }

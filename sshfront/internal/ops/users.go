@@ -131,7 +131,7 @@ func (a Actor) ResolveInvitee(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	if a.IsHuman {
+	if a.Kind.CanConfirm() {
 		err = a.CheckNickOwner("/invite", owned)
 	}
 	return User{owned.Owner, owned.Display}, err

@@ -6,9 +6,10 @@
 //  3. After any other change of audience, a line that was begun before the client's receipt is held.
 //  4. After a failed switch, a lost place or a line held for its place, the place is in doubt, and new lines are held.
 //  5. The doubt ends when the user switches, presses Ctrl-C or confirms a held line for the place.
-//  6. A client that may be a script ends the doubt by a pause instead of Enter. A program's lines are refused, not held.
+//  6. No pause ends the doubt. The lines of a pipe or a script are refused, not held.
 //  7. A change holds only the lines that it affects. A doubt about the place holds no direct message.
-//  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it.
+//  8. A held line returns to the prompt. Enter sends it, Ctrl-C drops it, and a cursor or deleting key opens it. If it
+//     is held for its audience, an Enter counts only half a second after the last one. It may be a script's empty line.
 //  9. Other typing begins a new line, and the held line waits above. A restored draft is simply continued.
 //  10. A line held for its audience moves to the prompt history at a switch, and at a person's next line or Ctrl-C.
 //

@@ -29,7 +29,7 @@ func (q *Queue) DraftPrecedesQuestion() bool { return q.Prompt.line.Audience.uns
 // holdReason returns why a line must not run, or zero.
 func (q *Queue) holdReason(l Line) change {
 	why := q.placeDoubt(l.Audience)
-	if why == stayed && q.screen.IsPipe() && !l.Plain() { // A pipe may continue with commands after a failed switch.
+	if why == stayed && !q.screen.Kind.HasPrompt() && !l.Plain() { // A pipe may continue with commands after a failed switch.
 		return 0
 	}
 	if why != 0 && actsOnPlace(l.Line) {
@@ -93,7 +93,9 @@ func (q *Queue) hold(l Line, why change, explain bool) {
 }
 
 // isAstray reports whether a person's line is held for its audience. A script may confirm all its lines in turn.
-func (q *Queue) isAstray(u Unsent) bool { return u.Audience.Astray && q.isNear(u) && q.screen.IsPerson }
+func (q *Queue) isAstray(u Unsent) bool {
+	return u.Audience.Astray && q.isNear(u) && q.screen.Kind.IsTerminal()
+}
 
 // shelve moves the kept lines that match to the history, so that the Enter for a later line sends none of them.
 func (q *Queue) shelve(match func(Unsent) bool) {
@@ -121,7 +123,7 @@ func (q *Queue) explain(why change) string {
 	if why&ofPlace == 0 {
 		advice = s.Text("Check the nickname. Enter sends it, Ctrl-C drops it.")
 	}
-	if !q.Prompt.editor.Blank() || (q.MayBeScript() && len(q.Returned()) > 1) {
+	if !q.Prompt.editor.Blank() {
 		advice = s.Text("It waits above the prompt, which has another line.")
 	}
 	switch {
@@ -141,8 +143,7 @@ func (q *Queue) explain(why change) string {
 // the user can still enter a command. A line that does not fit is printed, and so is that of a program, which
 // decides nothing.
 func (q *Queue) HoldIfRoom(l Line) bool {
-	isProgram := q.screen.IsPipe() || (q.screen.IsScript() && q.MayBeScript())
-	if isProgram || len(q.Returned()) >= MaxLines-1 {
+	if !q.screen.Kind.IsTerminal() || len(q.Returned()) >= MaxLines-1 {
 		q.showNotSent(l.Typed)
 		return false
 	}
@@ -184,7 +185,7 @@ func (q *Queue) HoldWaiting() (held bool) {
 			q.failSwitch(l)
 		}
 		switch {
-		case q.screen.IsPipe():
+		case !q.screen.Kind.HasPrompt():
 			q.showNotSent(l.Typed)
 		case l.Says():
 			q.keep(l.held())

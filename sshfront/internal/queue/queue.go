@@ -55,11 +55,11 @@ type inFlightRequest struct {
 	isMessage bool      // the line is a message
 }
 
-// New returns an empty queue, which takes over the screen's editor. scriptPause is the pause after which a client
-// that may be a script has moved on.
-func New(s *screen.Screen, view View, scriptPause time.Duration) *Queue {
+// New returns an empty queue, which takes over the screen's editor. glance is the time that a person needs at least to
+// notice a line in the prompt.
+func New(s *screen.Screen, view View, glance time.Duration) *Queue {
 	q := &Queue{Prompt: Prompt{editor: s.Editor}, screen: s, view: view, lastSwitch: loginSwitch, pendingSwitch: loginSwitch}
-	q.sight.scriptPause = scriptPause
+	q.sight.glance = glance
 	s.Editor.Observe(q.beforeKey)
 	return q
 }

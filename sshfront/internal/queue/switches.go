@@ -45,7 +45,7 @@ func (q *Queue) follow(number int, to Audience) {
 	privateRoom := q.view.Target().PrivateRoom
 	q.forEachBehind(number, func(a *Audience, t *chat.Target) {
 		*a = Audience{Place: to.Place, behind: to.behind, Astray: a.Astray, unseen: a.unseen | to.unseen&ofPlace}
-		if to.Place == q.here && !privateRoom.IsZero() && !q.screen.IsPipe() {
+		if to.Place == q.here && !privateRoom.IsZero() && q.screen.Kind.HasPrompt() {
 			t.PrivateRoom = privateRoom
 		}
 	})
@@ -57,7 +57,7 @@ func (q *Queue) follow(number int, to Audience) {
 // arrive records that a switch has led to the current place. named is false if the user could not predict the place.
 func (q *Queue) arrive(number int, named bool) {
 	to := Audience{Place: q.here}
-	if !named && !q.screen.IsPipe() {
+	if !named && q.screen.Kind.HasPrompt() {
 		to.unseen = moved
 	}
 	q.record(to.unseen)

@@ -18,6 +18,7 @@ type Unsent struct {
 	Audience Audience
 	Target   chat.Target // the selected message, and what the screen showed at the first key
 	Held     bool        // the line is complete, and waits for the user's decision
+	wasSaved bool        // the line comes from a draft that the cluster has stored
 }
 
 // Audience says for whom a line was typed.
@@ -93,7 +94,7 @@ func (u Unsent) Encode() string {
 func Decode(saved draft.Draft, joined id.Event) Draft {
 	d := Draft{Place: saved.Place, Joined: joined}
 	for _, stored := range saved.Lines {
-		u := Unsent{Text: stored, Target: chat.Target{Shown: id.Event{Index: saved.Kept}}}
+		u := Unsent{Text: stored, Target: chat.Target{Shown: id.Event{Index: saved.Kept}}, wasSaved: true}
 		head, text, _ := strings.Cut(stored, " ")
 		pick := strings.TrimLeft(head, flagOff+flagOn)
 		isOn := func(i int) bool { return i < len(head) && head[i] == flagOn[0] }

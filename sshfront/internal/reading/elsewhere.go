@@ -49,7 +49,7 @@ func (t *Tracker) advanceElsewhere(place string, upTo id.Event, seen map[id.Even
 // awaitsFirstEntry reports whether the position of a room must stay at the user's join, because earlier messages
 // may mention the user. That position is the only record that the first entry must still list them.
 func (t *Tracker) awaitsFirstEntry(place string) bool {
-	if t.config.IsProgram || !fsm.Query(t.config.Host.View, func(st *fsm.State) bool { return t.IsUnvisited(st, place) }) {
+	if !t.config.Kind.IsTerminal() || !fsm.Query(t.config.Host.View, func(st *fsm.State) bool { return t.IsUnvisited(st, place) }) {
 		return false
 	}
 	rule := t.config.Rule()

@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/screen"
@@ -30,11 +31,11 @@ type Screen interface {
 
 // Config describes the terminal of a Tracker.
 type Config struct {
-	Host      *host.Host
-	User      *host.Attachment
-	Rule      func() mention.Rule // returns the rule for which messages are addressed to the user
-	Screen    Screen
-	IsProgram bool
+	Host   *host.Host
+	User   *host.Attachment
+	Rule   func() mention.Rule // returns the rule for which messages are addressed to the user
+	Screen Screen
+	Kind   clientkind.Kind
 }
 
 // Tracker holds the read positions of one terminal. Only the goroutine that runs the session may use it.
@@ -126,7 +127,7 @@ func (t *Tracker) Printed(upTo id.Event, cause Cause) {
 // view records output of the current place, and reports whether the user is there to read it.
 func (t *Tracker) view(upTo id.Event, cause Cause) bool {
 	t.viewed = t.viewed.WithReadPosition(t.place, upTo)
-	if cause == Unasked && !t.config.IsProgram {
+	if cause == Unasked && t.config.Kind.IsTerminal() {
 		return false
 	}
 	t.attended = t.attended.WithReadPosition(t.place, t.LastViewed(t.place))

@@ -46,7 +46,7 @@ func (s *Screen) SetPrefs(row profile.Row) {
 			style.Theme = theme
 		}
 	}
-	if !s.IsPipe() { // Programs always get English.
+	if s.Kind.HasPrompt() { // Programs always get English.
 		own, _ := row.Own(profile.Lang)
 		p.Lang = lang.Choose(own, term.Env)
 		if own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // The terminal cannot display Chinese.
@@ -130,10 +130,10 @@ type Look struct {
 	ground     render.Ground
 }
 
-// PromptLook returns the current settings. A client that may be a script gets no colour, because it may wait for the
-// exact bytes of the prompt.
+// PromptLook returns the current settings. A script gets no colour, because it may wait for the exact bytes of the
+// prompt.
 func (s *Screen) PromptLook() Look {
-	return Look{color: s.style.Color && s.IsPerson, few: s.style.Few, theme: s.style.Theme, ground: s.style.Ground}
+	return Look{color: s.style.Color && s.Kind.IsTerminal(), few: s.style.Few, theme: s.style.Theme, ground: s.style.Ground}
 }
 
 // Private marks the prompt of a direct conversation or a private room.

@@ -146,7 +146,7 @@ func (s *Screen) ShowPresence(who id.Identity, nick string, at id.Wall, m Presen
 	if !s.Prefs.joins {
 		return
 	}
-	if !s.HasViewer() { // Programs parse these lines, and know only "joined" and "left".
+	if !s.Kind.IsTerminal() { // Programs parse these lines, and know only "joined" and "left".
 		m = m.asMembership()
 	}
 	c := &s.presence
@@ -157,7 +157,7 @@ func (s *Screen) ShowPresence(who id.Identity, nick string, at id.Wall, m Presen
 	if c.until.IsZero() {
 		c.clock, c.until = s.timestampLine(at), time.Now().Add(s.shared.coalescePeriod)
 	}
-	if s.IsPipe() {
+	if !s.Kind.HasPrompt() {
 		s.flushCoalescedLines()
 	}
 	c.changed = true // The line is drawn once per batch of events.

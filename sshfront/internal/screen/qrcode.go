@@ -41,7 +41,7 @@ func (s *Screen) ShowQRCode(label, text string) {
 
 // canDrawBlocks reports whether the terminal has colours, and is known to draw a block character in one cell.
 func (s *Screen) canDrawBlocks() bool {
-	return s.IsPerson && s.style.Color && s.style.Theme != render.Mono && !s.style.Wide && !s.Editor.NotUTF8()
+	return s.Kind.IsTerminal() && s.style.Color && s.style.Theme != render.Mono && !s.style.Wide && !s.Editor.NotUTF8()
 }
 
 // appendQRCode draws two modules in each cell, one above the other, so that the modules are about square.

@@ -26,6 +26,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/line"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
@@ -38,14 +39,11 @@ const (
 
 // Screen renders the output of one session. Only the goroutine that runs the session may use it.
 type Screen struct {
+	Kind   clientkind.Kind
 	Editor *line.Editor
 	Out    *Outbox
 	Prefs  Prefs
 	Title  Title
-
-	// IsPerson is set for "moniker chat", and once a terminal has answered ProbeCharWidths. Any other client with a
-	// pty may be a script.
-	IsPerson bool
 
 	// Frame wraps the rendered output before it is sent. It is nil for ordinary SSH clients.
 	Frame func(drawn []byte) []byte
@@ -81,8 +79,8 @@ type Output struct {
 }
 
 // New returns the screen of a terminal, with the settings of its user.
-func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
-	s := &Screen{shared: shared, term: term, Out: newOutbox(shared, to.Out, to.Err, to.Drained, to.Stuck)}
+func New(shared *Shared, kind clientkind.Kind, term *Terminal, to Output, prefs profile.Row) *Screen {
+	s := &Screen{Kind: kind, shared: shared, term: term, Out: newOutbox(shared, to.Out, to.Err, to.Drained, to.Stuck)}
 	width, height := term.Cells()
 	switch {
 	case !term.PTY:
@@ -105,15 +103,6 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 	return s
 }
 
-// IsPipe reports whether the client has no terminal, which means that it is a program using stdin and stdout.
-func (s *Screen) IsPipe() bool { return !s.term.PTY }
-
-// IsScript reports whether the client has a pty with neither size nor modes, as `ssh -tt` with piped input does.
-func (s *Screen) IsScript() bool { return s.term.script }
-
-// HasViewer reports whether the output is for a person's screen. Programs and scripts get output that they can parse.
-func (s *Screen) HasViewer() bool { return !s.IsPipe() && !s.IsScript() && s.term.Term != "" }
-
 // IsDumb reports whether the client lacks support for cursor movement.
 func (s *Screen) IsDumb() bool { return s.term.Dumb() }
 
@@ -130,7 +119,7 @@ func (s *Screen) ShowResponse(text string) {
 
 // ShowHint shows supplementary information. If the client has no terminal, the text goes to stderr.
 func (s *Screen) ShowHint(text string) {
-	if s.IsPipe() {
+	if !s.Kind.HasPrompt() {
 		s.stderrLines = render.Text(s.stderrLines, s.style, text)
 	} else {
 		s.ShowResponse(text)
@@ -140,13 +129,13 @@ func (s *Screen) ShowHint(text string) {
 // ShowRefusal shows why a request was refused. If the client has no terminal, the text goes to stderr and the refusal
 // is recorded for the exit status.
 func (s *Screen) ShowRefusal(text string) {
-	s.refused = s.IsPipe()
+	s.refused = !s.Kind.HasPrompt()
 	s.ShowHint(text)
 }
 
 // ShowUnsent shows the refusal of a message. For a viewer, it stands out from other responses.
 func (s *Screen) ShowUnsent(text string) {
-	if !s.HasViewer() {
+	if !s.Kind.IsTerminal() {
 		s.ShowRefusal(text)
 		return
 	}
@@ -214,7 +203,7 @@ func (s *Screen) ShowMessage(m *Message) {
 	}
 	m.Clock = s.timestampLine(m.At)
 	s.style.Name, s.style.Words = m.Reader, m.Bold
-	if m.Fold && s.HasViewer() {
+	if m.Fold && s.Kind.IsTerminal() {
 		s.above = render.Abridged(s.above, &s.style, m.Said, sign, m.Own, func(hidden int) string {
 			return s.Text("%d more rows: /raw %s", hidden, record.ID(m.ID).String())
 		})
@@ -230,7 +219,7 @@ func (s *Screen) RingBell(addressed bool) {
 	if !addressed && s.Prefs.bell != profile.On {
 		return // Return before reading the clock, because most messages ring no bell.
 	}
-	if !s.IsPipe() && s.Prefs.shouldRingBell(addressed, time.Since(s.lastBell)) {
+	if s.Kind.HasPrompt() && s.Prefs.shouldRingBell(addressed, time.Since(s.lastBell)) {
 		s.lastBell = time.Now()
 		s.above = append(s.above, '\a')
 	}
@@ -336,7 +325,7 @@ func (s *Screen) Zone() string {
 // Columns returns the maximum width of a response in cells, or 0 if there is no terminal. A dumb terminal wraps
 // ordinary text by itself, but still gets a width so that tables can be laid out to fit.
 func (s *Screen) Columns() int {
-	if s.IsPipe() || !s.IsDumb() {
+	if !s.Kind.HasPrompt() || !s.IsDumb() {
 		return s.style.Width
 	}
 	width, _ := s.term.Cells()
@@ -381,6 +370,3 @@ func (s *Screen) ProbeCharWidths() { s.above = s.Editor.AppendMeasure(s.above) }
 
 // ApplyCharWidths applies the terminal's response to ProbeCharWidths. Earlier output is not redrawn.
 func (s *Screen) ApplyCharWidths() { s.style.Wide = s.Editor.Wide() }
-
-// Interactive reports whether the client's input comes from a real terminal.
-func (s *Screen) Interactive() bool { return s.term.Interactive }

@@ -33,13 +33,13 @@ func (s *Screen) IsRowFlushed(r Row) bool { return r <= s.scroll.flushed }
 
 // IsRowVisible reports whether a row is known to be on the screen as of the last Flush. It always returns true if
 // there is no terminal.
-func (s *Screen) IsRowVisible(r Row) bool { return s.IsPipe() || r > s.scroll.scrolledOff }
+func (s *Screen) IsRowVisible(r Row) bool { return !s.Kind.HasPrompt() || r > s.scroll.scrolledOff }
 
 // WillRowBeVisible reports whether r will still be on the screen after the next Flush, if the given number of rows is
 // added first.
 func (s *Screen) WillRowBeVisible(r Row, added int) bool {
 	s.countRows()
-	return s.IsRowVisible(r) && (s.IsPipe() || r > s.lastOffscreenRow()+Row(added))
+	return s.IsRowVisible(r) && (!s.Kind.HasPrompt() || r > s.lastOffscreenRow()+Row(added))
 }
 
 // countRows counts the finished lines that were added since its last call.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/render"
 )
 
@@ -19,17 +20,18 @@ type Terminal struct {
 	Env  map[string]string
 	size atomic.Uint64 // width << 32 | height, in cells
 
-	// Interactive is set if the client sent a terminal size and terminal modes. `ssh -tt` with piped input sends
-	// neither, and most SSH libraries send no modes.
-	Interactive bool
-
-	script bool // the client sent neither a size nor modes
+	IsBare bool // the request for the pty had neither a size nor modes
 }
 
-// SetSource records whether the request for a pty had a size and terminal modes.
-func SetSource(t *Terminal, hasSize, hasModes bool) {
-	t.Interactive = hasSize && hasModes
-	t.script = !hasSize && !hasModes
+// Kind returns the kind of a client that starts a shell with this terminal.
+func (t *Terminal) Kind() clientkind.Kind {
+	switch {
+	case !t.PTY:
+		return clientkind.Pipe
+	case t.IsBare:
+		return clientkind.Script
+	}
+	return clientkind.Terminal
 }
 
 // Resize sets the size reported by the client, clamped to a safe range. A zero width or height is replaced by 80 or

@@ -79,7 +79,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if u.Name.Key != "" {
 		return text
 	}
-	if u.Terminal {
+	if u.Kind.HasPrompt() {
 		return text + u.ownershipHint(conflict)
 	}
 	theirs, mine := "\n"+u.Lang.Text("  its key    %s", key), "\n"+u.Lang.Text("  your key   %s", u.Key)
@@ -100,7 +100,7 @@ func (u User) ownershipHint(conflict lease.Status) string {
 	if conflict.Owner.Guest() {
 		return ""
 	}
-	if !u.Terminal || u.Who.Guest() {
+	if !u.Kind.HasPrompt() || u.Who.Guest() {
 		return "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", conflict.Display)
 	}
 	return "\n" + u.Lang.Text("If %s is you, type /key add on your other device and enter the code here. Or use that key: ssh -i KEYFILE ...", conflict.Display)

@@ -16,6 +16,7 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/authority"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -34,9 +35,9 @@ type User struct {
 
 	CertificateFault *authority.Fault // why the user's certificate did not admit them; may be nil
 
-	Lang     lang.Lang
-	Clock    func(id.Wall) string // formats a time with its zone; if nil, UTC is used
-	Terminal bool                 // the session is interactive, so the user can answer questions
+	Lang  lang.Lang
+	Clock func(id.Wall) string // formats a time with its zone; if nil, UTC is used
+	Kind  clientkind.Kind
 }
 
 func (u User) formatTime(at id.Wall) string {

@@ -110,9 +110,9 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.about = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
 		}
 		if r, is := st.Rooms().Room(place); is {
-			a.saysPrivate = r.Private && a.largeRoomSize == 0 && t.screen.IsPerson
+			a.saysPrivate = r.Private && a.largeRoomSize == 0 && t.screen.Kind.IsTerminal()
 			r.Private = r.Private && !a.saysPrivate
-			a.about = joinLines(a.about, chat.DescribeRoom(l, st, r, t.screen.HasViewer()))
+			a.about = joinLines(a.about, chat.DescribeRoom(l, st, r, t.screen.Kind.IsTerminal()))
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
@@ -174,7 +174,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	t.reading.Reset(t.reading.Positions())
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	a, r := t.prepareArrival(arrivalLogin, before.Left)
-	if !before.Known && t.screen.HasViewer() { // A first login joins the default rooms, but starts in the lobby.
+	if !before.Known && t.screen.Kind.IsTerminal() { // A first login joins the default rooms, but starts in the lobby.
 		for _, name := range a.unvisited {
 			t.addEarlierMentions(&r, name)
 		}
@@ -182,7 +182,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	r.isPushOfferDue = t.isNewOrLongAbsent(before)
 	t.recordHeading(&a)
 	t.screen.ShowResponse(t.greeting(&a, before))
-	if len(a.unvisited) > 0 && t.screen.HasViewer() {
+	if len(a.unvisited) > 0 && t.screen.Kind.IsTerminal() {
 		t.screen.ShowResponse(t.screen.Text("You are also in %s. To switch: /join %s", texts.JoinWithAnd(t.screen.Prefs.Lang, a.unvisited), a.unvisited[0]))
 	}
 	if a.motd.Text != "" {
@@ -210,7 +210,7 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
 		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
-	case len(a.others) == 1 && a.others[0].node != t.host.NodeName && s.HasViewer(): // That node may have just failed.
+	case len(a.others) == 1 && a.others[0].node != t.host.NodeName && s.Kind.IsTerminal(): // That node may have just failed.
 		return s.Text("Welcome back, %s. %s", name, here)
 	case len(a.others) == 1:
 		return s.Text("Welcome back, %s. Your other terminal logged in at %s.", name, s.FormatTime(a.others[0].since)) + "\n" + here
@@ -227,7 +227,7 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	switch {
 	case t.identity().Guest():
 		nickname = s.Text("You are a guest: the nickname is yours until you leave. To keep one, log in with an SSH key. To create a key: %s", texts.MakeKey)
-	case t.user.Actor().HasTeamName() && s.HasViewer():
+	case t.user.Actor().HasTeamName() && s.Kind.IsTerminal():
 		nickname = ""
 	case t.user.Actor().HasTeamName():
 		nickname = s.Text("%s is your nickname in the team, and does not expire.", name)
@@ -261,7 +261,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
 		if r.missedNothing() && r.newMessages[0].Name != "" { // A user who has lost their place gets another recap.
 			notice := t.screen.Text("Back after %s.", lang.Span(away))
-			if !t.screen.IsPerson { // A script may wait for the whole line.
+			if !t.screen.Kind.IsTerminal() { // A script may wait for the whole line.
 				notice = t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away))
 			}
 			t.screen.ShowSystem(notice, false)

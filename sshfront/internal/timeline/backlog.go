@@ -37,7 +37,7 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 		here = mention.Place{Name: place}
 	}
 	b := backlog{kind: kind, unread: []mention.Place{here}, inView: 1}
-	b.firstEntry = !kind.isResume() && t.screen.HasViewer() && t.reading.IsUnvisited(st, place)
+	b.firstEntry = !kind.isResume() && t.screen.Kind.IsTerminal() && t.reading.IsUnvisited(st, place)
 	if kind != arrivalSwitch {
 		isHere := func(p mention.Place) bool { return p.Name == place }
 		b.unread = append(b.unread, slices.DeleteFunc(mention.UnreadPlaces(st, t.identity(), read), isHere)...)

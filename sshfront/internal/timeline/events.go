@@ -165,7 +165,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 }
 
 func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {
-	if !t.screen.HasViewer() && (m == screen.Joined || m == screen.CameOnline) { // A terminal merges the two events itself.
+	if !t.screen.Kind.IsTerminal() && (m == screen.Joined || m == screen.CameOnline) { // A terminal merges the two events itself.
 		now := joinDedupKey{e.ID.Index, e.Identity}
 		if t.lastJoin == now {
 			return

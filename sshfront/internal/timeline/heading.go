@@ -13,7 +13,7 @@ import (
 // login, and again if its description or the readers of a private room have changed.
 func (t *Timeline) headingAfterSwitch(a *arrivalInfo) string {
 	switch {
-	case t.recordHeading(a) || !t.screen.IsPerson:
+	case t.recordHeading(a) || !t.screen.Kind.IsTerminal():
 		return t.placeHeading(a)
 	case t.IsPrivate():
 		return t.screen.Text("Back in %s, which is private.", t.Place)
@@ -40,7 +40,7 @@ func (t *Timeline) recordHeading(a *arrivalInfo) bool {
 func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	s := t.screen
 	place := t.Place
-	if !a.singleNode || !s.HasViewer() { // Scripts wait for the heading with the node.
+	if !a.singleNode || !s.Kind.IsTerminal() { // Scripts wait for the heading with the node.
 		place = s.Text("%s on %s", place, t.host.NodeName)
 	}
 	if t.With != "" {

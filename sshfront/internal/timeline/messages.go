@@ -129,7 +129,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 		p.Reactions = chathistory.VisibleReactions(p.Reactions, t.screen.Prefs.Row)
 	}
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
-	if p.number > 0 && !t.screen.IsPipe() {
+	if p.number > 0 && t.screen.Kind.HasPrompt() {
 		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
 	}
 	m.Verbatim = p.Verbatim
@@ -151,7 +151,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
-	m.Private = t.screen.HasViewer() && (private || (elsewhere && !isOpenRoom(t.host, p.place)))
+	m.Private = t.screen.Kind.IsTerminal() && (private || (elsewhere && !isOpenRoom(t.host, p.place)))
 	if private && !own && p.ID.After(t.LastDirectSender.At) {
 		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
 		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
@@ -267,7 +267,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 		p.edited = at
 		t.showMessage(&p)
 		t.recordUnasked(&p)
-	case fromHere && t.screen.HasViewer(): // The response to /delete quotes the message.
+	case fromHere && t.screen.Kind.IsTerminal(): // The response to /delete quotes the message.
 	case m.Wall == 0 && e.By == "" && e.Identity == t.identity(): // The message is no longer in memory, so its time is unknown.
 		t.screen.ShowResponse(t.screen.Text("An old message of yours is deleted."))
 	case m.Wall == 0 && e.By == "":
@@ -278,7 +278,7 @@ func (t *Timeline) handleEditOrDelete(e *turn.Event) {
 		t.showDeleted([]displayMessage{{place: e.Place, Message: m}})
 	case e.By != "":
 		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that %s sent at %s", e.Old, e.Nick, at), false)
-	case e.Identity == t.identity() && !t.screen.HasViewer(): // A script may wait for this line.
+	case e.Identity == t.identity() && !t.screen.Kind.IsTerminal(): // A script may wait for this line.
 		t.screen.ShowResponse(t.screen.Text("One message that you sent at %s is deleted.", at))
 	default:
 		t.screen.ShowSystemAt(e.Wall, t.screen.Text("%s deleted a message that they sent at %s", e.Nick, at), false)

@@ -19,7 +19,7 @@ var pushOffer = lang.New("@all calls everybody in a room. To get calls on your p
 
 // canOfferPush reports whether the user is a team member at a screen, and could turn push on.
 func (t *Timeline) canOfferPush() bool {
-	if t.host.PushURL == "" || !t.screen.HasViewer() || t.screen.Prefs.Row.Get(profile.Push) != profile.Off {
+	if t.host.PushURL == "" || !t.screen.Kind.IsTerminal() || t.screen.Prefs.Row.Get(profile.Push) != profile.Off {
 		return false
 	}
 	return fsm.Query(t.host.View, func(st *fsm.State) bool {

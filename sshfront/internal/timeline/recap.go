@@ -75,7 +75,7 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		slices.SortFunc(news, byID)
 	}
 	for i, m := range b.before {
-		isContext := i >= len(b.before)-minContext && t.screen.HasViewer()
+		isContext := i >= len(b.before)-minContext && t.screen.Kind.IsTerminal()
 		if isContext || m.ID.After(t.reading.LastViewed(here.Name)) {
 			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
@@ -189,7 +189,7 @@ func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
 			if hit.Place == t.Place || hit.ID.After(t.EventAtLastKey) {
 				t.recordUnasked(&displayMessage{place: hit.Place, Message: hit.Message, forUser: true})
 			}
-		case line != nil && (private || r.kind == arrivalResume || t.screen.IsPipe()): // Printing the message in the recap is enough.
+		case line != nil && (private || r.kind == arrivalResume || !t.screen.Kind.HasPrompt()): // Printing the message in the recap is enough.
 		case line != nil && t.reading.WasSeenAhead(line.ref()): // The user has already seen the message twice.
 		case private && hit.Place == t.Place && !r.kind.isResume(): // The message did not fit in the recap.
 			held = append(held, hit)

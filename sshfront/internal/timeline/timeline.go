@@ -113,7 +113,7 @@ func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
 		unread: unreadCounts{places: map[string]unreadPlace{}}, headings: map[string]uint32{},
 	}
-	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, IsProgram: !s.HasViewer()})
+	t.reading = reading.New(reading.Config{Host: h, User: user, Rule: t.mentionRule, Screen: s, Kind: s.Kind})
 	return t
 }
 

@@ -18,7 +18,7 @@ import (
 // It returns a room unchanged.
 func (t *Timeline) withUnanswered(st *fsm.State, p mention.Place) mention.Place {
 	count := t.unread.places[p.Name]
-	if count.n == 0 || !p.Read.After(count.read) || !p.IsDirect() || !t.screen.HasViewer() {
+	if count.n == 0 || !p.Read.After(count.read) || !p.IsDirect() || !t.screen.Kind.IsTerminal() {
 		return p
 	}
 	from := count.read
