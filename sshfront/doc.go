@@ -27,8 +27,7 @@
 //
 //	internal/exec         runs `ssh host COMMAND`
 //	bot                   serves the moniker-json protocol
-//	charset               converts piped text to UTF-8
-//	plain                 reduces it to what a terminal would show
+//	plain                 converts piped bytes and files to plain text
 //	internal/packer       splits piped or pasted text into messages
 //
 // The line becomes a command for the cluster:

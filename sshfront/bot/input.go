@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"moniker/sshfront/charset"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/plain"
 )
 
 // maxLine is the maximum length of a request line in bytes. The longest message fits even if every character is
@@ -27,36 +27,9 @@ type input struct {
 type requestReader struct{ lines *bufio.Scanner }
 
 func newRequestReader(r io.Reader) requestReader {
-	s := bufio.NewScanner(&utf8Reader{src: r, buf: make([]byte, 4<<10)})
+	s := bufio.NewScanner(plain.NewReader(r))
 	s.Buffer(nil, maxLine)
 	return requestReader{s}
-}
-
-// utf8Reader is an io.Reader that converts UTF-16 input to UTF-8.
-type utf8Reader struct {
-	src     io.Reader
-	decoder charset.Decoder
-	buf     []byte
-	ready   []byte
-	err     error
-}
-
-// Read implements io.Reader.
-func (r *utf8Reader) Read(p []byte) (int, error) {
-	for len(r.ready) == 0 {
-		if r.err != nil {
-			return 0, r.err
-		}
-		var n int
-		n, r.err = r.src.Read(r.buf)
-		r.ready = r.decoder.Decode(r.buf[:n])
-		if r.err != nil {
-			r.ready = append(r.ready, r.decoder.End()...)
-		}
-	}
-	n := copy(p, r.ready)
-	r.ready = r.ready[n:]
-	return n, nil
 }
 
 // next returns the next request, and false at the end of input. Empty lines and byte-order marks are left out.

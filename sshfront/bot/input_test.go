@@ -77,6 +77,7 @@ func TestParseErrorsIdentifyFieldOrCause(t *testing.T) {
 		`{'do':'say'}`:              "The line is not JSON from byte 2 on: `'do':'say'}`.",
 		"{\"text\":\"a\tb\"}":       `Byte 11 of the line is a control character, which JSON writes as \u0009.`,
 		"{\"text\":\"caf\xe9\"}":    "The line is not UTF-8 text.",
+		"{\x00}\x00":                "The line has zero bytes. Send UTF-8, or UTF-16 with a byte-order mark.",
 		`{"text":42}`:               "The field text must be a string.",
 		`{"room":["a","b"]}`:        "The field room must be a string.",
 		`{"emote":"true"}`:          "The field emote must be true or false, without quotes.",

@@ -22,8 +22,8 @@ var untranslated = map[string]string{
 	"read by programs": `bot bot/client bot/examples/irc bot/examples/remind chat.OfferRefusal host.NoMajority
 		record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
 		resume/decode.go resume.openSession resume.readFrame resume.In push.post`,
-	"for operators and programmers": `config.go host.Validate chathistory.errMemoryOnly ops.nonMemberAuditFunc ops.Invite pubkey plain.read
-		nick/makehan.go internal/authority/authority.go`,
+	"for operators and programmers": `config.go host.Validate chathistory.errMemoryOnly ops.nonMemberAuditFunc ops.Invite pubkey plain.Read
+		plain.UnreadableSecret nick/makehan.go internal/authority/authority.go`,
 	"the command line of moniker is English":   "chat.Command chat.readLine",
 	"the terminal cannot show Chinese":         "session.rejectNonUTF8Line session.notUTF8",
 	"translated as a duration or a time":       "render/format.go",

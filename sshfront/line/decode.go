@@ -53,33 +53,25 @@ type decoder struct {
 //
 // When the user submits a line that contains invalid UTF-8, Feed emits a Garbled action instead of an Enter action.
 func (e *Editor) Feed(p []byte, emit func(Action)) {
-	if e.plain {
-		p = e.charset.Decode(p)
+	for _, b := range p {
+		if e.dec.cr && b != 0 { // the "moniker chat" client can send a NUL between CR and LF
+			e.dec.cr = e.plain && b == '\r'
+			if b == '\n' || e.dec.cr {
+				continue
+			}
+		}
+		e.decodeByte(b, emit)
 	}
-	e.feed(p, emit)
 }
 
 // End signals the end of input to an editor created by NewPlain. Any text after the last line break is emitted as a
 // line.
 func (e *Editor) End(emit func(Action)) {
-	e.feed(e.charset.End(), emit)
 	if e.dec.runeN > 0 {
 		e.markInvalid(emit)
 	}
 	if len(e.draft) > 0 || e.dec.invalid {
 		e.submitDraft(emit)
-	}
-}
-
-func (e *Editor) feed(p []byte, emit func(Action)) {
-	for _, b := range p {
-		if e.dec.cr && b != 0 { // the "moniker chat" client can send a NUL between CR and LF
-			e.dec.cr = false
-			if b == '\n' {
-				continue
-			}
-		}
-		e.decodeByte(b, emit)
 	}
 }
 

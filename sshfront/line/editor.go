@@ -22,8 +22,6 @@ package line
 import (
 	"strings"
 	"unicode/utf8"
-
-	"moniker/sshfront/charset"
 )
 
 const (
@@ -96,7 +94,6 @@ type Editor struct {
 	killed          []byte          // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
 	undoLog         undoLog
 	dec             decoder
-	charset         charset.Decoder // used only by editors created with NewPlain
 	history         history
 	search          historySearch
 	draftSet        bool   // SetDraft has been called since the last Recall action
@@ -118,9 +115,8 @@ func New(width, height int) *Editor {
 }
 
 // NewPlain returns an editor for input that does not come from a terminal. It echoes nothing
-// and sends no escape sequences. CR, LF and CRLF each count as one Enter. It reads UTF-8, and
-// also UTF-16 if the text has a byte-order mark or is clearly UTF-16. Call the method End at
-// the end of the input.
+// and sends no escape sequences. CR, LF and CRLF each count as one Enter, and so do CRs in a row.
+// Call the method End at the end of the input.
 func NewPlain() *Editor {
 	e := New(0, 0)
 	e.plain = true

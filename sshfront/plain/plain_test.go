@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -23,27 +25,24 @@ func decodeInChunks(data []byte, size int) string {
 	return string(append(text, d.End()...))
 }
 
-func TestPlainTextMatchesWhatTerminalWouldDisplay(t *testing.T) {
+func TestTextLosesOnlySequencesAndControlCharacters(t *testing.T) {
 	for _, c := range []struct{ what, in, want string }{
 		{"grep", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\n", "disk ERROR\n"},
-		{"tput", "\x1b[1mbold\x1b(B\x1b[m \x1b[38:2::1:2:3mrgb\x1b[?25h\x1b7", "bold rgb"},
+		{"tput", "\x1b[1mbold\x1b(B\x1b[m \x1b[38:2::1:2:3mrgb\x1b[?25h\x1b7\x1b[2 q", "bold rgb"},
 		{"a title and a link", "\x1b]0;títle\a\x1b]8;;file:///a\x1b\\a\x1b]8;;\x1b\\ b", "a b"},
-		{"sequences that were cut off", "a\x1b]0;title\nb\x1b[3\nc\x1b\nd\x1bé", "a\nb\nc\ndé"},
+		{"sequences that were cut off", "b\x1b[3\nc\x1b\rd\x1bé\x1b[ 12:00 up\x1b[1", "b\nc\ndé12:00 up"},
+		{"strings without an end", "a\x1b]0;title\nb\a\x1bPassword \x1b[1mwrong\x1b_c\u2028d\a\x1bXe", "a]0;title\nbPassword wrong_c\ndXe"},
 		{"tabs and spaces", "\tall:\ta  \n", "\tall:\ta  \n"},
-		{"line ends", "a\r\nb\r\r\nc\n\rd\fe\u2028f \r\n", "a\nb\nc\nd\ne\nf \n"},
-		{"carriage returns alone", "a\rb\r\rc", "a\nb\n\nc"},
-		{"a progress bar", "get\n\r 9%\r50%\r100%\ndone", "get\n100%\ndone"},
-		{"a progress bar in the first line", "10%\r100%\r\n", "100%\n"},
-		{"a shorter redraw", "12345\rab\n", "ab345\n"},
-		{"a redraw that covers with spaces", "copying 50%\rdone       \n", "done\n"},
-		{"redraws that erase", "copying\r\x1b[Kok\ncopying\x1b[2K\x1b[1Gok\ncopying\rok\x1b[0K\n", "ok\nok\nok\n"},
-		{"grep in a file with CR LF", "a \x1b[31m\x1b[KERROR b\r\x1b[m\x1b[K\nc\n", "a ERROR b\nc\n"},
-		{"erased lines", "a\ntoken: abc\x1b[2K\n| working\r\x1b[K", "a\n\n"},
-		{"values from a file with CR LF", "web1\r: FAILED\nanna\r 7\r\n", "web1: FAILED\nanna 7\n"},
-		{"redraws that begin with a space", "working\r       \rdone\n  9%\r 10%\n", "done\n 10%\n"},
-		{"a spinner", "wait |\b/\b-\x1b[1Dok\n", "wait ok\n"},
+		{"line ends", "a\r\nb\r\r\nc\n\rd\fe\u2028f \r\n\r\n", "a\nb\nc\n\nd\ne\nf \n\n"},
+		{"carriage returns alone", "a\rb\r\rc", "a\nb\nc"},
+		{"mixed line ends", "Report:\nweb6,down\rweb7,up\r", "Report:\nweb6,down\nweb7,up\n"},
+		{"a value from a file with CR LF", "[db3\r] backup FAILED\n", "[db3\n] backup FAILED\n"},
+		{"a progress bar", "10%\r50%\r\x1b[K\r100%\r\ndone", "10%\n50%\n100%\ndone"},
+		{"sequences that erase or move", "a\x1b[2K\x1b[1Gb\x1b[1Dc\x1b[60Gd\x1b[99999999999999999999Ce\x1b[2J\n", "abcde\n"},
+		{"grep in a file with CR LF", "a \x1b[31m\x1b[KERROR b\r\x1b[m\x1b[K\nc\r\x1b]8;;\x1b\\\n", "a ERROR b\nc\n"},
+		{"a spinner", "wait |\b/\bé\bok\n", "wait ok\n"},
+		{"backspaces at the start of a line", "a\n\b\bb\r\bc", "a\nb\nc"},
 		{"a manual page", "N\bNA\bA _\bf_\bi", "NA fi"},
-		{"a column", "a\x1b[60G[ok]\x1b[99999999999999999999Cb", "a [ok] b"},
 		{"marks of two files", "\ufeffa\n\ufeffb\a\x7f", "a\nb"},
 		{"bad bytes", "caf\xe9 \x00", "caf\ufffd \ufffd"},
 	} {
@@ -63,7 +62,10 @@ func TestOutputIsIndependentOfEncodingAndLineEndings(t *testing.T) {
 			for _, w := range line {
 				want, text = want+w, text+w+colour.Draw(t, "colour")
 			}
-			want, text = want+"\n", text+end
+			text += end
+			if end != "\r" || !strings.HasSuffix(want, "\n") { // CRs in a row count as one
+				want += "\n"
+			}
 		}
 		if got := Text(text); got != want {
 			t.Fatalf("Text(%q) = %q", text, got)
@@ -75,38 +77,48 @@ func TestOutputIsIndependentOfEncodingAndLineEndings(t *testing.T) {
 				data = order.AppendUint16(data, u)
 			}
 		}
-		if got := decodeInChunks(data, rapid.IntRange(1, 300).Draw(t, "size")); got != want {
-			t.Fatalf("%q becomes %q", data, got)
+		if got := decodeInChunks([]byte(text), rapid.IntRange(1, 300).Draw(t, "size")); got != want {
+			t.Fatalf("%q becomes %q", text, got)
 		}
-		if got, err := Read(bytes.NewReader(data), len(data)); got != want || err != nil {
+		if got, err := Read(iotest.OneByteReader(bytes.NewReader(data)), len(text)); got != want || err != nil {
 			t.Fatalf("Read(%q) = %q, %v", data, got, err)
 		}
 	})
 }
 
-func TestOverwrittenLineIsBufferedUntilNewline(t *testing.T) {
+func TestCarriageReturnEndsLineAtOnce(t *testing.T) {
 	var d Decoder
-	got := d.Decode([]byte("start\n"))
-	for range maxUndecided {
-		got = append(got, d.Decode([]byte("\r 50% [===   ]"))...)
-	}
-	got = append(got, d.Decode([]byte("\r100% [======]\n"))...)
-	if string(got) != "start\n100% [======]\n" {
-		t.Errorf("%.100q", got)
-	}
-}
-
-func TestLongProgressBarAtStartOfInputCollapsesToOneLine(t *testing.T) {
-	bar := "\x1b[?25l" + strings.Repeat("\r###    50.0%", maxUndecided/4) + "\r###### 100.0%\n"
-	for _, size := range []int{13, len(bar)} {
-		if got := decodeInChunks([]byte(bar), size); got != "###### 100.0%\n" {
-			t.Errorf("%.100q", got)
+	for _, c := range []struct{ chunk, want string }{{"10%\r", "10%\n"}, {"\r50%", ""}, {"\r", "50%\n"}, {"\n", ""}, {"\n", "\n"}} {
+		if got := string(d.Decode([]byte(c.chunk))); got != c.want {
+			t.Errorf("%q gives %q, want %q", c.chunk, got, c.want)
 		}
 	}
 }
 
+func TestReaderReturnsTextBeforeStreamBreaks(t *testing.T) {
+	for data, want := range map[string]string{"\n": "\n", "y\n": "y\n", "é\n": "é\n", "\ufeffy": "y", "\xff\xfey\x00\n\x00": "y\n", "\xfe\xff\x00y\x00": "y"} {
+		broken := io.MultiReader(iotest.OneByteReader(strings.NewReader(data)), iotest.ErrReader(io.ErrClosedPipe))
+		if got, err := io.ReadAll(NewReader(broken)); string(got) != want || !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("%q: %q, %v", data, got, err)
+		}
+	}
+}
+
+func TestSequencesAndBackspacesWorkWhereLongLineIsSplit(t *testing.T) {
+	for n := maxLine - 20; n <= maxLine; n++ {
+		start := strings.Repeat("a", n)
+		if got := Text(start + "é\b\x1b]8;;file:///a\x1b\\b"); got != start+"b" {
+			t.Errorf("after %d bytes: %q", n, strings.TrimLeft(got, "a"))
+		}
+	}
+	var d Decoder
+	if got := d.Decode([]byte("a\x1b]" + strings.Repeat("b", 3*maxLine))); len(got) < 2*maxLine {
+		t.Errorf("only %d bytes of an endless control string are returned", len(got))
+	}
+}
+
 func TestLongInputIsNotTruncated(t *testing.T) {
-	for _, text := range []string{strings.Repeat("é word ", maxLine), strings.Repeat("an old Mac\r", maxUndecided/4) + "\n"} {
+	for _, text := range []string{strings.Repeat("é word ", maxLine), strings.Repeat("an old Mac\r", maxLine) + "\n"} {
 		want := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 		for _, size := range []int{999, len(text)} {
 			if got := decodeInChunks([]byte(text), size); got != want {
@@ -117,9 +129,14 @@ func TestLongInputIsNotTruncated(t *testing.T) {
 }
 
 func TestReadErrorsIdentifyBadLineOrSizeLimit(t *testing.T) {
-	for data, line := range map[string]int{"a\r\ncaf\xe9\n": 2, "a\x00b\n": 1, "ok\n\n\x1b$B%S%k%I@.8y\x1b(B\n": 3, "\xe6\x97": 1} {
-		var bad UnreadableError
-		if _, err := Read(strings.NewReader(data), 100); !errors.As(err, &bad) || bad.Line != line || !strings.Contains(err.Error(), "iconv") {
+	for data, want := range map[string]string{
+		"a\r\ncaf\xe9\n":                 "line 2 is not UTF-8 text",
+		"ok\n\n\x1b$B%S%k%I@.8y\x1b(B\n": "line 3 is not UTF-8 text",
+		"\xe6\x97":                       "line 1 is not UTF-8 text",
+		"a\x00b\x00c\x00":                "line 1 has zero bytes",
+		"caf\xe9\r\nb\x00\r\x00\n\x00":   "line 2 has zero bytes",
+	} {
+		if _, err := Read(strings.NewReader(data), 100); !errors.As(err, new(UnreadableError)) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v", data, err)
 		}
 	}
@@ -130,13 +147,12 @@ func TestReadErrorsIdentifyBadLineOrSizeLimit(t *testing.T) {
 
 func FuzzDecoder(f *testing.F) {
 	f.Add([]byte("a\n\x1b]0;b\x1b\\c\r\x1b[2K\x1b[9Cé\b\xff\x1b$B"), uint8(1))
-	f.Fuzz(func(t *testing.T, stream []byte, size uint8) {
-		data := append([]byte(strings.Repeat("a", 256)), stream...) // the ASCII prefix forces the encoding to be detected as UTF-8
+	f.Fuzz(func(t *testing.T, data []byte, size uint8) {
 		got := decodeInChunks(data, 1+int(size))
-		if whole := decodeInChunks(data, len(data)); got != whole || len(got) > len(data) {
+		if whole := decodeInChunks(data, 1+len(data)); got != whole || len(got) > len(data) {
 			t.Fatalf("%q in pieces, and %q at once", got, whole)
 		}
-		got = strings.ReplaceAll(got, "\xff", "")
+		got = strings.NewReplacer("\xfe", "", "\xff", "").Replace(got)
 		if !utf8.ValidString(got) || strings.ContainsFunc(got, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' }) {
 			t.Fatalf("%q", got)
 		}

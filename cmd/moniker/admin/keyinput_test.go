@@ -33,7 +33,14 @@ func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
 }
 
 func TestNicknameInAnotherEncodingIsNamedAsCause(t *testing.T) {
-	newAuditedCluster(t).expectNoChange(teamRequest("", teamFile("ann laptop", "ren\xe9 desk")), 1, "line 2 is neither UTF-8")
+	newAuditedCluster(t).expectNoChange(teamRequest("", teamFile("ann laptop", "ren\xe9 desk")), 1, "line 2 is not UTF-8")
+}
+
+func TestUTF16WithoutMarkInTeamFileIsNamedAsCause(t *testing.T) {
+	wide := func(text string) string { return strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
+	f := newAuditedCluster(t)
+	f.expectNoChange(teamRequest("", teamFile("ann laptop")+wide(teamFile("ben desk"))), 1, "line 2 has zero bytes")
+	f.expectNoChange(teamRequest("", wide("# our team\r\n"+teamFile("ann laptop"))), 1, "UTF-16 without a byte-order mark")
 }
 
 func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {

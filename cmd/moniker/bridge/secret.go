@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +11,7 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/sshfront/charset"
+	"moniker/sshfront/plain"
 )
 
 // The length limits of a secret, in characters.
@@ -54,7 +53,7 @@ func loadOrCreateSecret(path, defaultName string) (secret, _ string, err error) 
 	return text, path, nil
 }
 
-// readSecret returns the contents of a secret file without a byte order mark or surrounding white space.
+// readSecret returns the text of a secret file without surrounding white space.
 func readSecret(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -64,9 +63,11 @@ func readSecret(path string) (string, error) {
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Mode()&0o007 != 0 && runtime.GOOS != "windows" {
 		return "", cli.Failf("chmod 600 "+cli.QuoteArg(path), "Other users of this machine can use %s.", cli.Path(path))
 	}
-	data, err := io.ReadAll(io.LimitReader(f, 8*maxSecretLen))
-	var decoder charset.Decoder
-	return strings.Trim(string(decoder.Decode(data))+string(decoder.End()), "\ufeff \t\r\n"), err
+	text, err := plain.Read(f, 8*maxSecretLen)
+	if errors.As(err, new(plain.UnreadableError)) {
+		return "", cli.Failf("Save it as UTF-8.", "%s cannot be used: %s.", cli.Path(path), plain.UnreadableSecret)
+	}
+	return strings.TrimSpace(text), err
 }
 
 func createSecretFile(path, text string) error {

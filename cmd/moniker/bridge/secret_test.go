@@ -44,7 +44,7 @@ func TestSecretIsCreatedOnFirstUse(t *testing.T) {
 
 func TestSecretFileMayHaveBOMWhitespaceOrUTF16(t *testing.T) {
 	wide := strings.Join(strings.Split(testSecret+"\r\n", ""), "\x00")
-	for _, text := range []string{testSecret, testSecret + "\r\n", "\ufeff" + testSecret + " \n\n", "\xff\xfe" + wide + "\x00", "\xfe\xff\x00" + wide} {
+	for _, text := range []string{testSecret, testSecret + "\r\n", testSecret + "\r \t\r\r\n\ufeff", "\ufeff" + testSecret + " \n\n", "\xff\xfe" + wide + "\x00", "\xfe\xff\x00" + wide} {
 		if got, _, err := loadOrCreateSecret(writeSecretFile(t, text, 0o600), ""); got != testSecret || err != nil {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
@@ -53,6 +53,7 @@ func TestSecretFileMayHaveBOMWhitespaceOrUTF16(t *testing.T) {
 
 func TestUnusableSecretIsRefused(t *testing.T) {
 	paths := map[string]string{t.TempDir(): "cannot be used"}
+	paths[writeSecretFile(t, strings.Join(strings.Split(testSecret, ""), "\x00"), 0o600)] = "byte-order mark"
 	for _, text := range []string{"", testSecret[:minSecretLen-1], strings.Repeat("a", maxSecretLen+1), testSecret + " b", testSecret + "?"} {
 		paths[writeSecretFile(t, text, 0o600)] = "must have one word"
 	}

@@ -8,7 +8,6 @@
 package folder
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +22,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/atomicfile"
+	"moniker/sshfront/plain"
 )
 
 // Files that other processes may read while the data directory is open.
@@ -182,7 +182,7 @@ func (f *Folder) Dir() string { return f.dir }
 // Path returns the path of a file in the data directory.
 func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 
-// Read returns the content of a file. ok is false if the file does not exist.
+// Read returns the content of a text file. ok is false if the file does not exist.
 func (f *Folder) Read(name string) (data []byte, ok bool, err error) { return readFile(f.Path(name)) }
 
 // tempPrefix is the prefix of temporary files.
@@ -200,14 +200,14 @@ func readFile(path string) ([]byte, bool, error) {
 		return nil, false, cli.Failf(fsErrorHint(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), fsErrorText(err))
 	}
 	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+	data, err := io.ReadAll(io.LimitReader(plain.NewReader(file), maxFileBytes+1))
 	if err != nil {
 		return nil, false, cli.Failf(fsErrorHint(filepath.Dir(path), err), "cannot read %s: %s.", cli.Path(path), fsErrorText(err))
 	}
 	if len(data) > maxFileBytes {
 		return nil, false, Damaged(path, "it is larger than 1 MiB")
 	}
-	return bytes.TrimPrefix(data, []byte("\ufeff")), true, nil // an editor may have added a byte-order mark
+	return data, true, nil
 }
 
 // Write replaces a file atomically.

@@ -35,7 +35,9 @@ func TestSendParsesCommandLineVariants(t *testing.T) {
 		{"send lobby --", "", "--"},
 		{"send lobby   a:\n  b:", "", "  a:\n  b:"},
 		{"send lobby \x1b[1mbold\x1b[m", "", "bold"},
-		{"send lobby", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\r\r\n\r 9%\r100%\r\n", "disk ERROR\n100%"},
+		{"send lobby", "disk \x1b[01;31m\x1b[KERROR\x1b[m\x1b[K\r\r\n\r 9%\r100%\r\n", "disk ERROR\n\n 9%\n100%"},
+		{"send lobby", "[db3\r] backup FAILED\n", "[db3\n] backup FAILED"},
+		{"send lobby", "\xff\xfea\x00\r\x00\n\x00\xe9\x00", "a\né"},
 		{"send lobby", "all:\n\tcc -o a\ta.c\n", "all:\n\tcc -o a\ta.c"},
 	} {
 		if posted, status, stderr := runAndCollectPosts(h, w, c.command, c.input); status != 0 || stderr != "" || !slices.Equal(posted, []string{c.said}) {
@@ -65,7 +67,7 @@ func TestSendParsesCommandLineVariants(t *testing.T) {
 		t.Errorf("a missing room: %q", stderr)
 	}
 	if posted, status, stderr := runAndCollectPosts(h, w, "send lobby", "ok\n\x1b$B%S%k%I\x1b(B\n"); status != 1 ||
-		len(posted) > 0 || !strings.Contains(stderr, "line 2 is neither") {
+		len(posted) > 0 || !strings.Contains(stderr, "line 2 is not UTF-8") {
 		t.Errorf("ISO-2022-JP: said %q, %d %q", posted, status, stderr)
 	}
 }
@@ -98,19 +100,19 @@ func TestSendCommandWarnsIfGivenBothTextAndPipedInput(t *testing.T) {
 	}
 }
 
-func TestPipedStreamSurvivesInvalidBytesAndRedrawnLines(t *testing.T) {
+func TestPipedStreamSurvivesInvalidBytesAndCarriageReturns(t *testing.T) {
 	long.SkipIfShort(t, "it waits for five pauses in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	p := h.NewSession(h.Dial("ci", "ci"))
 	h.Must(p.Session.Start("send lobby"))
-	for i, piece := range []string{"\xe4 first\n", "a\n\r10%", "\r50%\r100%\n", "caf\xe9\n", "b\n"} {
+	for i, piece := range []string{"\xe4 first\n", "a\r10%", "\r", "caf\xe9\n", "b\n"} {
 		p.Type(piece)
 		fakecluster.WaitUntil(t, "the line is sent", func() bool { return len(w.PostedTexts("#lobby")) > i })
 	}
 	p.In.Close()
-	status, want := p.WaitExit(), []string{"\ufffd first", "a", "100%", "caf\ufffd", "b"}
-	if posted := w.PostedTexts("#lobby"); status != 1 || !slices.Equal(posted, want) || strings.Count(p.Err.String(), "line 1 is neither") != 1 {
+	status, want := p.WaitExit(), []string{"\ufffd first", "a", "10%", "caf\ufffd", "b"}
+	if posted := w.PostedTexts("#lobby"); status != 1 || !slices.Equal(posted, want) || strings.Count(p.Err.String(), "line 1 is not UTF-8") != 1 {
 		t.Errorf("said %q, %d %q", posted, status, p.Err.String())
 	}
 }

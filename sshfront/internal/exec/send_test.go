@@ -64,7 +64,8 @@ func TestRefusedSendPrintsReason(t *testing.T) {
 		{"send @alice hi", "", 1, "alice is you."},
 		{"send", "", 2, "send needs a ROOM."},
 		{"send --frob lobby", "", 2, "unknown flag"},
-		{"send lobby", "one\ntwo\ncaf\xe9\n", 1, "line 3 is neither UTF-8 nor UTF-16 text"},
+		{"send lobby", "one\ntwo\ncaf\xe9\n", 1, "line 3 is not UTF-8 text"},
+		{"send lobby", "a\x00b\x00c\x00", 1, "line 1 has zero bytes"},
 	} {
 		if status, _, err := h.ExecWithInput("alice", c.command, c.input); status != c.status || !strings.HasPrefix(err, "moniker: "+c.why) {
 			t.Errorf("%s: %d %q", c.command, status, err)

@@ -1,7 +1,7 @@
 // Package packer splits a text into messages. It is used for input piped into `send` and for long pastes. Each
 // message holds as many complete lines as fit. A line that is too long is split, at a space if possible.
 //
-// Package plain decodes the text. The resulting messages do not depend on how the input is chunked. The text stays in
+// Package plain converts the text. The resulting messages do not depend on how the input is chunked. The text stays in
 // a single buffer and messages are cut from it on demand, so that memory use does not grow with the number of lines.
 package packer
 
@@ -21,12 +21,10 @@ import (
 )
 
 const (
-	// MaxChunk is the number of bytes that may be passed to Add while the packer is not full. Converted to UTF-8, a
-	// chunk is less than twice as large.
+	// MaxChunk is the number of bytes that may be passed to Add while the packer is not full.
 	MaxChunk = 16 << 10
 
-	// maxReadAhead is the size of the buffer for text that has been read but not sent. The buffer may grow beyond
-	// this size when the decoder releases a line that it has held back.
+	// maxReadAhead is the size of the buffer for text that has been read but not sent.
 	maxReadAhead = 1 << 20
 	// maxLine is how many bytes of a line are cut into messages at a time.
 	maxLine = 64 << 10
@@ -56,7 +54,7 @@ type Packer struct {
 	size, rows int    // characters and lines in the current message
 }
 
-// Full reports whether the buffer has no room for another chunk.
+// Full reports whether the buffer has no room for another chunk and the line that the decoder holds back.
 func (p *Packer) Full() bool { return len(p.buf)+2*MaxChunk > maxReadAhead }
 
 // HasBufferedText reports whether the buffer has text.
@@ -72,7 +70,7 @@ func (p *Packer) Err() error { return p.err }
 // bytes are replaced by U+FFFD.
 func (p *Packer) EncodingErr() error { return p.encodingErr }
 
-// Add appends the next chunk of input and reports whether it completed a line.
+// Add appends the next chunk of UTF-8 input and reports whether it completed a line.
 func (p *Packer) Add(chunk []byte) bool {
 	text := p.decoder.Decode(chunk)
 	p.appendDecoded(text)

@@ -4,12 +4,17 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"pgregory.net/rapid"
+
+	"moniker/sshfront/plain"
 )
 
 // packInChunks feeds a text to a Packer in chunks of the given size and returns the messages.
@@ -24,7 +29,8 @@ func packInChunks(t *testing.T, text string, size, rows int) (all []string, err 
 			all = append(all, m)
 		}
 	}
-	for b := range slices.Chunk([]byte(text), size) {
+	converted, _ := io.ReadAll(plain.NewReader(strings.NewReader(text)))
+	for b := range slices.Chunk(converted, size) {
 		if !p.ended {
 			p.Add(b)
 			drain()
@@ -58,9 +64,9 @@ func TestMessagesAreIndependentOfEncodingAndChunkSize(t *testing.T) {
 	}
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	for name, saved := range map[string]string{
-		"CR LF": crlf, "CR": strings.ReplaceAll(text, "\n", "\r"), "no last line break": strings.TrimSuffix(text, "\n"), "mark": "\ufeff" + text,
+		"CR LF": crlf, "CR CR LF": strings.ReplaceAll(text, "\n", "\r\r\n"), "no last line break": strings.TrimSuffix(text, "\n"), "mark": "\ufeff" + text,
 		"UTF-16 LE with mark": string(in16("\ufeff"+crlf, binary.LittleEndian)), "UTF-16 BE with mark": string(in16("\ufeff"+crlf, binary.BigEndian)),
-		"UTF-16 LE": string(in16(crlf, binary.LittleEndian)), "UTF-16 BE": string(in16(crlf, binary.BigEndian)),
+		"CR": strings.NewReplacer("\n\n\n", "\n\r\n\r", "\n", "\r").Replace(text), // CRs in a row would count as one
 	} {
 		for _, size := range []int{64, 1000, len(saved)} {
 			if got, err := packInChunks(t, saved, size, 20); err != nil || !slices.Equal(got, want) {
@@ -68,6 +74,21 @@ func TestMessagesAreIndependentOfEncodingAndChunkSize(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNoPrintableCharacterIsLost(t *testing.T) {
+	piece := rapid.OneOf(
+		rapid.SampledFrom([]string{"\r", "\n", "\r\n", "\r\r\n", "\f", "\ufeff", "\a"}),
+		rapid.StringMatching(`[ \t!-~äß漢🎉]{1,150}`),
+	)
+	printable := strings.NewReplacer("\r", "", "\n", "", "\f", "", "\ufeff", "", "\a", "", " ", "", "\t", "")
+	rapid.Check(t, func(rt *rapid.T) {
+		text := strings.Join(rapid.SliceOf(piece).Draw(rt, "pieces"), "")
+		got, err := packInChunks(t, text, rapid.IntRange(1, 200).Draw(rt, "chunk size"), rapid.SampledFrom([]int{1, 20}).Draw(rt, "rows"))
+		if err != nil || printable.Replace(strings.Join(got, "")) != printable.Replace(text) {
+			rt.Fatalf("%q becomes %q, %v", text, got, err)
+		}
+	})
 }
 
 func TestLongLineIsSplitAtSpaces(t *testing.T) {
@@ -88,11 +109,11 @@ func TestLongLineIsSplitAtSpaces(t *testing.T) {
 
 func TestEncodingErrorReportsLineNumber(t *testing.T) {
 	for text, want := range map[string]string{
-		"one\ntwo\ncaf\xe9 ol\xe9\n":       `line 3 is neither UTF-8 nor UTF-16 text: "caf` + "\ufffd ol\ufffd" + `"`,
-		"caf\xe9":                          "line 1 ",
-		"a\x00b\n":                         "line 1 ",
-		"one\r\n\r\n\x89PNG\r\n\x1a\n":     "line 3 ",
-		"\xff\xfea\x00\n\x00\x3d\xd8b\x00": "line 2 ",
+		"one\ntwo\ncaf\xe9 ol\xe9\n":   `line 3 is not UTF-8 text: "caf` + "\ufffd ol\ufffd" + `"`,
+		"caf\xe9":                      "line 1 ",
+		"a\x00b\n":                     "line 1 ",
+		"one\r\n\r\n\x89PNG\r\n\x1a\n": "line 3 ",
+		"a\nb\x00\n\x00":               "line 2 has zero bytes",
 	} {
 		for _, size := range []int{1, 1000} {
 			if _, err := packInChunks(t, text, size, 20); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -22,7 +22,8 @@ func TestSecretParsingIgnoresEncodingWhitespaceAndQuotes(t *testing.T) {
 		t.Fatal(err)
 	}
 	wide := "\xff\xfe" + strings.Join(strings.Split(cmdtest.Secret+"\r\n", ""), "\x00") + "\x00"
-	for _, text := range []string{cmdtest.Secret + "\n", "\ufeff" + cmdtest.Secret + " \r\n\r\n", cmdtest.Secret[:20] + "\n" + cmdtest.Secret[20:], `"` + cmdtest.Secret + `"`, wide} {
+	for _, text := range []string{cmdtest.Secret + "\n", "\ufeff" + cmdtest.Secret + " \r\n\r\n", cmdtest.Secret[:20] + "\n" + cmdtest.Secret[20:], `"` + cmdtest.Secret + `"`, wide,
+		cmdtest.Secret + "\r", cmdtest.Secret + "\r \t\r\r\n", `"` + cmdtest.Secret + "\r\"\n", "\ufeff" + cmdtest.Secret[:20] + "\r\n\ufeff" + cmdtest.Secret[20:]} {
 		path := filepath.Join(t.TempDir(), "secret")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -51,7 +51,7 @@ func (k secretKind) read(literal, saved string) (text, source string, err error)
 	defer file.Close()
 	text, err = plain.Read(file, maxSecretFileSize)
 	if errors.As(err, new(plain.UnreadableError)) { // replace the error, because it quotes a line of the secret
-		err = errors.New("it is neither UTF-8 nor UTF-16 text")
+		err = errors.New(plain.UnreadableSecret)
 	}
 	if err != nil {
 		return "", "", cmdio.UsageError(cli.Path(path)+" has no "+k.noun+": "+cli.Reason(err)+".", "A "+k.noun+" is text. "+k.hint)

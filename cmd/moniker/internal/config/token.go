@@ -56,11 +56,10 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 	if len(data) > maxTokenFileSize {
 		return token, cli.Failf(createHint, "%s is too large for a join token.", source)
 	}
-	var d plain.Decoder
-	text := append(d.Decode(data), d.End()...)
-	words := tokenPattern.FindAll(text, -1)
+	text, unreadable := plain.Read(bytes.NewReader(data), 2*maxTokenFileSize) // UTF-16 may grow by half
+	words := tokenPattern.FindAllString(text, -1)
 	for _, word := range words {
-		t, err := transport.ParseJoinToken(string(word))
+		t, err := transport.ParseJoinToken(word)
 		switch {
 		case err != nil:
 		case token.ID != "" && t != token:
@@ -74,9 +73,11 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 		return token, nil
 	case len(words) > 0:
 		return token, cli.Failf("Copy all of it, on one line.\n"+createHint, "the join token in %s is mistyped or incomplete.", source)
-	case len(bytes.TrimSpace(text)) == 0:
+	case unreadable != nil:
+		return token, cli.Failf("Save it as UTF-8.\n"+createHint, "%s has no join token: %s.", source, plain.UnreadableSecret)
+	case strings.TrimSpace(text) == "":
 		return token, cli.Failf(createHint, "%s is empty: the command that was to write the join token has failed.", source)
-	case bytes.HasPrefix(text, []byte("moniker: ")):
+	case strings.HasPrefix(text, "moniker: "):
 		return token, cli.Failf(createHint, "%s has an error message in place of a join token.", source)
 	}
 	return token, cli.Failf("A join token begins with monik1, and @FILE names a file with one.\n"+createHint, "%s has no join token.", source)

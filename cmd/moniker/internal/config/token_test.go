@@ -33,7 +33,7 @@ func TestTokenIsExtractedFromSurroundingText(t *testing.T) {
 		text = strings.NewReplacer("T", token.Text(), "\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r\r\n"}).Draw(t, "line end")).Replace(text)
 		data := []byte(rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark") + text)
 		if rapid.Bool().Draw(t, "UTF-16") {
-			data, _ = binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune(string(data))))
+			data, _ = binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\ufeff"+text)))
 		}
 		if got, err := findToken(data, "FILE"); err != nil || got != token {
 			t.Fatalf("%q: %v, %v", data, got, err)
@@ -46,6 +46,7 @@ func TestInvalidTokenInputGetsSpecificError(t *testing.T) {
 	for text, want := range map[string]string{
 		"\n":                             "FILE is empty: the command that was to write the join token has failed.",
 		"moniker: there is no leader.\n": "FILE has an error message in place of a join token.",
+		"m\x00o\x00":                     "FILE has no join token: it is neither UTF-8 nor UTF-16 with a byte-order mark.",
 		"hello\n":                        "FILE has no join token.",
 		valid[:40] + "\n" + valid[40:]:   "the join token in FILE is mistyped or incomplete.",
 		strings.Replace(valid, "eHh4", "eHhX", 1): "the join token in FILE is mistyped or incomplete.",

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ergochat/irc-go/ircmsg"
+
+	"moniker/sshfront/plain"
 )
 
 const (
@@ -50,7 +52,7 @@ type lineConn struct {
 // readLines parses the input and sends each line on the channel until the input ends or stop is closed.
 func (c *lineConn) readLines(stop <-chan struct{}, lines chan<- line) {
 	defer close(lines)
-	r := bufio.NewReaderSize(c.conn, ircmsg.MaxlenTagsFromClient+maxBody)
+	r := bufio.NewReaderSize(plain.NewReader(c.conn), ircmsg.MaxlenTagsFromClient+maxBody)
 	for n := 0; ; n++ {
 		if n == maxLinesBeforeAuth {
 			select {
@@ -60,9 +62,6 @@ func (c *lineConn) readLines(stop <-chan struct{}, lines chan<- line) {
 			}
 		}
 		text, err := r.ReadSlice('\n')
-		if n == 0 {
-			text = bytes.TrimPrefix(text, []byte("\ufeff"))
-		}
 		var l line
 		l.Message, l.err = ircmsg.ParseLineStrict(string(text), true, maxBody)
 		if l.Command == "MONIKER" {
