@@ -30,7 +30,7 @@
 // A node reads at most 1 MiB ahead, and refuses more than 1 MiB of white space between two messages. If a file has an
 // invalid encoding in its first megabyte, nothing is sent. A stream continues with U+FFFD for the invalid bytes.
 // Different text under a known --id is sent completely, unless it begins with all messages of the previous text.
-// Package plain describes how carriage returns and progress bars are handled.
+// Package plain describes encodings, line ends and escape sequences.
 //
 // # Reading without a quorum
 //
