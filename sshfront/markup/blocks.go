@@ -39,12 +39,11 @@ func blocks(text string) iter.Seq[block] {
 	}
 }
 
-// measureBlock returns the kind and the length of the first block of text. Only the name of a language may follow an
-// opening fence.
+// measureBlock returns the kind and the length of the first block of text.
 func measureBlock(text string) (blockKind, int) {
 	first, rest, more := strings.Cut(text, "\n")
-	ticks, language := parseFence(first)
-	if ticks < len("```") || !isLanguageName(language) {
+	ticks, _ := parseFence(first)
+	if ticks == 0 {
 		if strings.HasPrefix(first, codeIndent) {
 			return preformatted, len(first)
 		}
@@ -54,18 +53,23 @@ func measureBlock(text string) (blockKind, int) {
 		var line string
 		line, rest, more = strings.Cut(rest, "\n")
 		end += 1 + len(line)
-		if n, info := parseFence(line); n >= ticks && info == "" {
+		if n, language := parseFence(line); n >= ticks && language == "" {
 			return fenced, end
 		}
 	}
 	return preformatted, len(text)
 }
 
-// parseFence returns the number of backticks at the start of a line, and the text after them.
-func parseFence(s string) (ticks int, info string) {
-	s = strings.TrimLeft(s, " ")
-	info = strings.TrimLeft(s, "`")
-	return len(s) - len(info), strings.Trim(info, " ")
+// parseFence returns the number of backticks of a code fence, and the name of a language after them, which may be
+// empty. The number is zero if the line is not a fence.
+func parseFence(line string) (ticks int, language string) {
+	line = strings.Trim(line, " ")
+	ticks = leadingRunLen(line, "`")
+	language = strings.TrimLeft(line[ticks:], " ")
+	if ticks < len("```") || !isLanguageName(language) {
+		return 0, ""
+	}
+	return ticks, language
 }
 
 // isLanguageName reports whether s could be the name of a language.

@@ -8,8 +8,8 @@ const Masked = "\x00"
 // Strip returns text without the parts that Mask hides.
 func Strip(text string) string { return strings.ReplaceAll(Mask(text), Masked, "") }
 
-// Mask hides the markup that does not interrupt a searched phrase: emphasis delimiters, backticks, the brackets and
-// targets of links, and the quote or list marker after a line break. Byte offsets are preserved.
+// Mask hides the markup that does not interrupt a searched phrase: emphasis delimiters, backticks, code fences, the
+// brackets and targets of links, and the quote or list marker after a line break. Byte offsets are preserved.
 func Mask(text string) string {
 	var masked []byte
 	mask := func(from, to int) {
@@ -22,6 +22,9 @@ func Mask(text string) string {
 	for line := range strings.SplitSeq(text, "\n") {
 		if n := blockMarkerLen(line); n > 0 && at > 0 {
 			mask(at, at+n)
+		}
+		if ticks, _ := parseFence(line); ticks > 0 {
+			mask(at, at+len(line))
 		}
 		for e := range emphases(line) {
 			mask(at+e.From-e.delimiter.len(), at+e.From)
