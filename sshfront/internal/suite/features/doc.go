@@ -1,5 +1,6 @@
 // Package features tests features that span several packages of the front end, through an SSH server:
 //
+//	exact_text_test.go     pasted commands and output reach each reader as they were sent
 //	guests_test.go         users without a key
 //	newcomers_test.go      habits from IRC and from other terminals, and reserved nicknames
 //	offline_user_test.go   messages to users who are offline
