@@ -99,9 +99,9 @@ func TestShutdownDoesNotWaitForAdminInput(t *testing.T) {
 	}
 }
 
-func TestAdminCommandDoesNotPromptIfPTYLacksSizeOrModes(t *testing.T) {
-	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, interactivePTY.modes}} {
-		withAdminCommand(t, pty, func(_ *fronttest.Server, p *fronttest.User) { p.WaitForText("read: <nil>.") })
+func TestAdminCommandPromptsOnlyAtPTYWithSizeOrModes(t *testing.T) {
+	for pty, want := range map[*ptyRequest]string{{0, nil}: "read: <nil>.", {80, nil}: "Sure? ", {0, interactivePTY.modes}: "Sure? "} {
+		withAdminCommand(t, pty, func(_ *fronttest.Server, p *fronttest.User) { p.WaitForText(want) })
 	}
 }
 

@@ -52,6 +52,9 @@ func (l Line) Next() bool { return l.command.Name == "next" && l.args == "" && !
 // Parts reports whether the line is /part.
 func (l Line) Parts() bool { return l.command.Name == "part" }
 
+// Quits reports whether the line is /quit.
+func (l Line) Quits() bool { return l.command.Name == "quit" }
+
 func runSlashNext(c Call) Outcome {
 	if c.NextUnread != nil {
 		if place, with := c.NextUnread(); place != "" {

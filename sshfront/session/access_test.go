@@ -176,10 +176,10 @@ func TestUnsentLinesAreHeldAfterKick(t *testing.T) {
 		alice.typeInput("two\r")
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
-		if !alice.outputContains("you were moved to #lobby") || !alice.outputContains("#lobby alice> one") || !alice.outputContains("unsent  two") {
+		if !alice.outputContains("you were moved to #lobby") || !alice.outputContains("#lobby alice> two") || !alice.outputContains("brings it back): one") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
-		if all := alice.session.base.screen.Editor.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"one", "two"}) {
+		if all := alice.session.base.screen.Editor.History(); !slices.Contains(all, "one") || !slices.Contains(all, "two") {
 			t.Errorf("Up has %q", all)
 		}
 		if got := r.postedTexts("#lobby") + r.postedTexts("#ops"); got != "" {

@@ -376,15 +376,3 @@ func TestLineTypedBeforeUnexpectedQuestionIsNoNickname(t *testing.T) {
 		}
 	})
 }
-
-func TestStallIsNoPauseOfScript(t *testing.T) {
-	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
-		conn := slowConn{roundTrip: verySlowRTT, probe: make(chan struct{}, 1)}
-		script := startSessionOnConn(conn, r.host, "carol", idOf("carol").First(), wideTerminal(), nil)
-		defer script.hangUp()
-		script.typeAndWait("/join #a,#b\r", verySlowRTT+shortRTT)
-		script.typeAndWait("secret\r", settleTime)
-		script.typeAndWait("hello\r", settleTime)
-		r.checkPosted(t, script, "#lobby", "hello")
-	})
-}

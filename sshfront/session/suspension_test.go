@@ -29,8 +29,9 @@ func TestInputTypedWhileSuspendedIsNotPostedInOtherRoom(t *testing.T) {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
 		alice.typeInput("after\r")
-		time.Sleep(r.host.Limits.Glance) // Give alice time to notice the new room.
 		alice.typeInput("hello\r")
+		time.Sleep(r.host.Limits.Glance) // Give alice time to notice the new room.
+		alice.typeInput("\r")
 		if got := r.postedTexts("#lobby"); got != "hello" {
 			t.Errorf("said in the lobby: %q", got)
 		}
@@ -56,8 +57,9 @@ func TestInputTypedWhileSuspendedIsNotPostedAfterFailedSwitch(t *testing.T) {
 				synctest.Wait()
 				alice.session.GoOn()
 				alice.typeInput("elsewhere\r")
-				time.Sleep(r.host.Limits.Glance) // Give alice time to notice that she is still in #ops.
 				alice.typeInput("hello\r")
+				time.Sleep(r.host.Limits.Glance) // Give alice time to notice that she is still in #ops.
+				alice.typeInput("\r")
 				got, up := r.postedTexts("#ops"), alice.session.base.screen.Editor.History()
 				if strings.Contains(got, "elsewhere") || !strings.HasSuffix(got, "hello") || !slices.Contains(up, "elsewhere") {
 					t.Errorf("#ops has %q, and Up has %q\n%s", got, up, alice.out.String())

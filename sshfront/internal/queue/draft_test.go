@@ -117,7 +117,7 @@ func TestDraftIsSavedWhileClientIsStalled(t *testing.T) {
 		tap.Pause()
 		fakecluster.WaitUntil(t, "kept", func() bool { return w.HasDraft("alice") })
 		tap.Resume()
-		alice.WaitForText("Nothing was sent.")
+		alice.WaitForText("Back after")
 		fakecluster.WaitUntil(t, "forgotten", func() bool { return !w.HasDraft("alice") })
 		tap.Pause()
 		fakecluster.WaitUntil(t, "kept", func() bool { return w.HasDraft("alice") })

@@ -4,15 +4,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/queue"
 )
 
-const (
-	probeAnswer  = "\x1b[1;3R"
-	failedSwitch = "/query nobody\r"
-)
+const failedSwitch = "/query nobody\r"
 
 // TestHeldLines types at "moniker chat". In the keys, | is a pause of a second, and ~ is a failover.
 func TestHeldLines(t *testing.T) {
@@ -68,11 +66,35 @@ func TestHeldLines(t *testing.T) {
 	}
 }
 
-func TestPauseEndsDoubtOnlyForClientThatMayBeScript(t *testing.T) {
-	for answer, want := range map[string][]string{"": {"one"}, probeAnswer: nil} {
+func TestEnterConfirmsHeldLineOnlyAfterHalfSecondWithoutEnter(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(alice, failedSwitch)
+		alice.Type("one\r")
+		for range 5 {
+			time.Sleep(499 * time.Millisecond)
+			alice.Type("\r")
+		}
+		time.Sleep(500 * time.Millisecond)
+		o.AssertAlicePosted("#lobby")
+		o.Press(alice, "\r")
+		o.AssertAlicePosted("#lobby", "one")
+	})
+}
+
+// An expect script that uses its owner's key must not send the draft of a lost connection.
+func TestDraftOfEarlierLoginIsContinuedOnlyAfterGlance(t *testing.T) {
+	for pause, want := range map[time.Duration]string{100 * time.Millisecond: "done", time.Second: "half done"} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-			o.Press(o.H1.LogInToLobby("alice"), answer+failedSwitch, "one\r")
-			o.AssertAlicePosted("#lobby", want...)
+			lost := o.H1.LogInToLobby("alice")
+			o.Press(lost, "half ")
+			o.H1.Must(lost.In.Close())
+			lost.WaitExit()
+			alice := o.H1.LogInToLobby("alice")
+			alice.WaitForText("alice> half ")
+			time.Sleep(pause)
+			o.Press(alice, "done\r")
+			o.AssertAlicePosted("#lobby", want)
 		})
 	}
 }

@@ -39,7 +39,7 @@ func (s *Screen) ShowQRCode(label, text string) {
 	s.above = appendQRCode(s.above, code, colors)
 }
 
-// canDrawBlocks reports whether the terminal has colours, and is known to draw a block character in one cell.
+// canDrawBlocks reports whether the terminal has colours, and draws a block character in one cell.
 func (s *Screen) canDrawBlocks() bool {
 	return s.Kind.IsTerminal() && s.style.Color && s.style.Theme != render.Mono && !s.style.Wide && !s.Editor.NotUTF8()
 }

@@ -261,7 +261,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
 		if r.missedNothing() && r.newMessages[0].Name != "" { // A user who has lost their place gets another recap.
 			notice := t.screen.Text("Back after %s.", lang.Span(away))
-			if !t.screen.Kind.IsTerminal() { // A script may wait for the whole line.
+			if !t.screen.Kind.IsTerminal() { // A program may wait for the whole line.
 				notice = t.screen.Text("Back after %s. Nothing was sent.", lang.Span(away))
 			}
 			t.screen.ShowSystem(notice, false)

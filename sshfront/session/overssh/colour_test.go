@@ -106,9 +106,9 @@ func TestPrivatePlacesMatchGoldenScreens(t *testing.T) {
 	}
 }
 
-func TestPromptOfPossibleScriptHasNoColour(t *testing.T) {
+func TestPromptOfScriptHasNoColour(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		script := logInWithColour(o, 80, nil)
+		script := startScript(o, "")
 		o.Press(script, "/query bob\r")
 		if out := script.Out.String(); !strings.HasSuffix(out, "\n@bob alice> ") {
 			o.T.Errorf("the output is %q", out)

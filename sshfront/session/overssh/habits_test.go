@@ -87,17 +87,17 @@ func TestEnterSendsTheLineThatWasJustTyped(t *testing.T) {
 func TestHeldLineThatWasSavedLeavesAtTheNextLine(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 		alice := o.H1.LogInToLobby("alice")
-		o.Press(alice, probeAnswer+failedSwitch, "one\r")
+		o.Press(alice, failedSwitch, "one\r")
 		alice.Client.Close()
 		o.Press(o.Bob, "", "")
 		alice = o.H2.LogIn("alice")
 		alice.WaitForText("alice> one")
-		o.Press(alice, probeAnswer, "two\r", "\r")
+		o.Press(alice, "two\r", "\r")
 		o.AssertAlicePosted("#lobby", "two")
 	})
 }
 
-func TestScriptFailsUnlessItGivesUpItsHeldLine(t *testing.T) {
+func TestQuitFailsUnlessHeldLineWasGivenUp(t *testing.T) {
 	for keys, want := range map[string]int{"": 1, ctrlC: 0, "/query bob\r": 0} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			script := o.H1.LogInToLobby("alice")
@@ -214,13 +214,16 @@ func TestRoomHeadingIsRepeatedOnlyIfItHasChanged(t *testing.T) {
 }
 
 func TestInviteNamesAllUsersInOneRow(t *testing.T) {
-	for answer, want := range map[string]string{probeAnswer: "Invited to #new: bob and dave.", "": "dave is invited to #new."} {
+	for isScript, want := range map[bool]string{false: "Invited to #new: bob and dave.", true: "dave is invited to #new."} {
 		for _, ban := range []string{"", "/ban carol 1h\r"} {
 			fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 				o.H1.LogInToLobby("dave")
 				o.H1.LogInToLobby("carol")
 				alice := o.H1.LogInToLobby("alice")
-				o.Press(alice, answer+"/join #new\r", cmp.Or(ban, "/invite carol\r"), "/invite bob dave carol\r")
+				if isScript {
+					alice = startScript(o, "")
+				}
+				o.Press(alice, "/join #new\r", cmp.Or(ban, "/invite carol\r"), "/invite bob dave carol\r")
 				if out := alice.WaitForText(want); strings.Contains(out, "Not invited: carol.") != (ban != "") {
 					o.T.Errorf("the output is\n%s", out)
 				}
@@ -248,17 +251,6 @@ func TestGreetingNamesOnlyTerminalThatIsKnownToBeUp(t *testing.T) {
 		again := o.H1.LogIn("bob")
 		again.WaitForText("bob> ")
 		again.AssertNotShown("other terminal")
-	})
-}
-
-func TestScriptConfirmsItsHeldLinesInTurn(t *testing.T) {
-	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		script := o.H1.LogInToLobby("alice")
-		script.Type(failedSwitch + "one\r")
-		script.WaitForText("alice> one")
-		o.Press(script, "two\r", "\r", "\r")
-		script.WaitForText("It waits above the prompt")
-		o.AssertAlicePosted("#lobby", "one", "two")
 	})
 }
 

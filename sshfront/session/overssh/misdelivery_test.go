@@ -186,18 +186,18 @@ func TestTextPipedIntoPTYIsReportedAsUnsent(t *testing.T) {
 
 func TestDraftSurvivesEOFFromClosedWindowButNotFromPipe(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		typeAndEndInput := func(modes ssh.TerminalModes, text string) {
+		typeAndEndInput := func(width int, modes ssh.TerminalModes, text string) {
 			alice := o.H1.NewSession(o.H1.Dial("alice", "alice"))
 			o.H1.Must(alice.Session.Setenv("NO_COLOR", "1"))
-			o.H1.Must(alice.Session.RequestPty("xterm", 24, 80, modes))
+			o.H1.Must(alice.Session.RequestPty("xterm", 24, width, modes))
 			o.H1.Must(alice.Session.Shell())
 			alice.WaitForText("#lobby alice>")
 			o.Press(alice, text)
 			o.H1.Must(alice.In.Close())
 			alice.WaitExit()
 		}
-		typeAndEndInput(nil, "from a pipe")
-		typeAndEndInput(ssh.TerminalModes{ssh.ECHO: 1}, "half a thought")
+		typeAndEndInput(0, nil, "sent\rfrom a pipe")
+		typeAndEndInput(80, ssh.TerminalModes{ssh.ECHO: 1}, "half a thought")
 		alice := o.H1.LogInWithKey("alice", "alice", true)
 		alice.WaitForText("#lobby alice> half a thought")
 		alice.AssertNotShown("from a pipe")

@@ -54,7 +54,7 @@ func TestRoomOperatorCommandsTakeEffect(t *testing.T) {
 		bob.WaitForText("alice invites you to #ops: /join #ops")
 		bob.Type("/join ops\r")
 		bob.WaitForText("Topic: the disks of n3 (alice)")
-		bob.WaitForText("#ops is private.")
+		bob.WaitForText("#ops on n1 is private.")
 		bob.WaitForText("#ops bob> ")
 		bob.Type("/open\r")
 		bob.WaitForText("Only moderators can do that. #ops is moderated by alice.")
@@ -258,7 +258,7 @@ func TestInputAfterRefusedPlaceSwitchIsNotPostedInOldPlace(t *testing.T) {
 	carol.Type("/join #lobby\r/join #ops\rtyped ahead\r/names\r")
 	carol.WaitForText("That room is private.")
 	carol.WaitForText("#lobby, 3: alice, bob, carol")
-	carol.WaitForText("#lobby carol> typed ahead")
+	carol.WaitForText("Set aside (Up brings it back): typed ahead")
 	bot.In.Close()
 	if got := bot.WaitExit(); got != 1 {
 		t.Errorf("exit status %d", got)

@@ -99,7 +99,7 @@ func TestQRCodeIsDrawnOnlyWhereItCanBeScanned(t *testing.T) {
 		"mono":             {"vt100", 80, 24, probeAnswer, "", ""},
 		"wide characters":  {term, 80, 24, "\x1b[1;4R", "", ""},
 		"not UTF-8":        {term, 80, 24, "\x1b[1;5R", "", ""},
-		"perhaps a script": {term, 80, 24, "", "", ""},
+		"no cursor report": {term, 80, 24, "", "", in256},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

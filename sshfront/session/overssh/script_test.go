@@ -63,7 +63,7 @@ func TestEmptyRowsOfScriptConfirmNothing(t *testing.T) {
 
 func TestRefusedLineOfScriptNeverReturns(t *testing.T) {
 	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
-		o.Press(startScript(o, "/query nobody\rsecret\r"), "\r", "public\r", "\r")
+		o.Press(startScript(o, "/query nobody\rsecret\r"), "\r", "after a pause\r", "\r", "/join #lobby\r", "public\r", "\r")
 		o.AssertAlicePosted("#lobby", "public")
 	})
 }
@@ -110,8 +110,8 @@ func TestLineFeedIsNotExplainedAfterFailover(t *testing.T) {
 }
 
 func TestLineFeedIsExplainedOnceUntilCarriageReturnIsSent(t *testing.T) {
-	const ofPerson, pasteStart = "\x1b[1;3R", "\x1b[200~"
-	for first, want := range map[string]int{"": 1, "\r": 0, ofPerson: 1, ofPerson + "\r": 0, pasteStart: 0, pasteStart + "a\nb": 0} {
+	const pasteStart = "\x1b[200~"
+	for first, want := range map[string]int{"": 1, "\r": 0, pasteStart: 0, pasteStart + "a\nb": 0} {
 		fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
 			alice := o.H1.LogInToLobby("alice")
 			o.Press(alice, first, "one\n", "two\n")

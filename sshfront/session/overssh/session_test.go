@@ -112,7 +112,7 @@ func TestInvalidInputIsRefusedWithExplanation(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.LogInToLobby("alice")
 	alice.Type(strings.Repeat("x", 101) + "\r")
-	alice.WaitForText("101 characters; a message holds 100. It is still in your prompt.")
+	alice.WaitForText("101 characters; a message holds 100. Enter sends it as 2 messages.")
 	alice.Type("\x15/wohis alice\r")
 	alice.WaitForText("/wohis is not a command. ")
 	alice.Type("/nick :\r")
@@ -351,11 +351,12 @@ func TestPartAppliesToAllTerminalsOfUser(t *testing.T) {
 			p.WaitForText("#ops alice> ")
 		}
 		alice.Type("/part\r")
-		if s, ok := other.Out.Await(func(s string) bool { return strings.Count(s, "#lobby on n1. Here: alice.") == 2 }); !ok {
+		if s, ok := other.Out.Await(func(s string) bool { return strings.Contains(s, "Back in #lobby.") }); !ok {
 			t.Fatalf("never went on in the lobby:\n%s", s)
 		}
-		time.Sleep(time.Second) // Give alice time to notice the new room.
 		other.Type("still here\r")
+		time.Sleep(time.Second) // Give alice time to notice the new room.
+		other.Type("\r")
 		other.WaitForText("alice  still here")
 	})
 }
@@ -493,7 +494,7 @@ func TestMessageLineCountIsLimited(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	alice := h.LogInToLobby("alice")
 	alice.Type("\x1b[200~" + strings.Repeat("r\n", 100) + "r\x1b[201~\r")
-	alice.WaitForText("101 lines; a message holds 60. It is still in your prompt.")
+	alice.WaitForText("101 lines; a message holds 60. Enter sends it as 2 messages.")
 	alice.Type("\x15/me waves\r")
 	alice.WaitForText("*  alice waves")
 }

@@ -122,7 +122,7 @@ func TestResumeRetriesClaimUntilClusterResponds(t *testing.T) {
 		tap.Resume()
 		fakecluster.WaitUntil(t, "asked for twice", func() bool { return w.PendingProposals() >= 2 })
 		w.ResumeCommits()
-		alice.WaitForText("Nothing was sent.")
+		alice.WaitForText("Back after")
 		alice.Type("\r")
 		alice.WaitForText("alice  my draft")
 	})

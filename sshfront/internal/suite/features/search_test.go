@@ -40,7 +40,7 @@ func TestSearchShowsFullMessagesWithDateAndRoom(t *testing.T) {
 -- Tue 6 Jan -------------------------------------------------------------------
 10:30>     bob  the disk, carol
 #ops carol> /join #lobby
-#lobby on n1. Here: bob, carol.
+Back in #lobby.
 -- Wed 7 Jan -------------------------------------------------------------------
 10:30    carol  the disks are new
 #lobby carol> /search all DISK
