@@ -3,6 +3,7 @@ package exec_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -66,14 +67,20 @@ func TestPipedLinesDoNotReachNewOwnerOfNick(t *testing.T) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
 		f.RunCommand("send @bob first")
 		passBobToCarol(f)
+		ptyWithoutSize := struct {
+			Term                string
+			Columns, Rows, X, Y uint32
+			Modes               string
+		}{Term: "xterm", Modes: "\x00"}
 		for _, requests := range [][]fronttest.ChannelRequest{
-			{{Kind: "shell"}},
+			{{Kind: "shell"}}, // ssh -T
+			{{Kind: "pty-req", Payload: ssh.Marshal(ptyWithoutSize)}, {Kind: "shell"}}, // ssh -tt
 		} {
 			v := f.Start(fronttest.Interface{Connect: func(v *fronttest.Client, c *ssh.Client) { v.OpenChannel(c, requests...) }}, f.MustDial(), "")
 			f.WaitIdle()
 			for _, line := range []string{"/msg bob secret", "/msg bob secret", "/query bob", "/query bob", "secret", "secret"} {
 				v.Input(line + "\n")
-				f.WaitIdle()
+				f.Wait(3 * time.Second)
 			}
 			v.AssertShown(nickHasPassed)
 		}

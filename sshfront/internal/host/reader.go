@@ -36,7 +36,8 @@ const leaderTimeout = 500 * time.Millisecond
 // CatchUpTo waits until the node has applied an event or the leader's whole log. It then returns the newest event of
 // the node. It reports false if the node cannot ask the leader, or stays behind it.
 func (h *Host) CatchUpTo(ctx context.Context, e id.Event) (now id.Event, ok bool) {
-	if now = h.currentPosition().Event; !e.After(now) {
+	now = h.currentPosition().Event
+	if !e.After(now) {
 		return now, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
