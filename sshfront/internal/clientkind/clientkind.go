@@ -19,6 +19,9 @@ const (
 // IsTerminal reports whether a person reads the output on a screen. All other clients get output that they can parse.
 func (k Kind) IsTerminal() bool { return k == Terminal || k == Resumable }
 
+// IsPerson reports whether a person reads the answer to a line before they repeat it.
+func (k Kind) IsPerson() bool { return k.IsTerminal() || k == Bridge }
+
 // HasPrompt reports whether the client edits its lines at a prompt.
 func (k Kind) HasPrompt() bool { return k.IsTerminal() || k == Script }
 

@@ -50,6 +50,17 @@ func TestSendIsRefusedUntilNewOwnerOfNickWrites(t *testing.T) {
 	})
 }
 
+func TestSendReachesUserWhoseKeysWereReplaced(t *testing.T) {
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		bob := testkey.ID("bob")
+		f.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("bob"), Owner: bob})
+		f.RunCommand("send @bob first").AssertExited(0, "")
+		f.ApplyAdmin(fsm.AssignKey{Who: bob, Key: testkey.ID("new laptop").First()}, fsm.RevokeKey{Who: bob, Key: bob.First()})
+		f.RunCommand("send @bob second").AssertExited(0, "")
+		assertDirectMessages(f, "bob", "first|second")
+	})
+}
+
 func TestStreamStaysWithItsUserWhileNickPasses(t *testing.T) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
 		stream := f.RunCommand("send @bob")
@@ -79,13 +90,15 @@ func TestPipedLinesDoNotReachNewOwnerOfNick(t *testing.T) {
 			v := f.Start(fronttest.Interface{Connect: func(v *fronttest.Client, c *ssh.Client) { v.OpenChannel(c, requests...) }}, f.MustDial(), "")
 			f.WaitIdle()
 			for _, line := range []string{"/msg bob secret", "/msg bob secret", "/query bob", "/query bob", "secret", "secret"} {
-				v.Input(line + "\n")
+				v.Input(line + "\r\n")
 				f.Wait(3 * time.Second)
 			}
 			v.AssertShown(nickHasPassed)
 		}
 		assertDirectMessages(f, "carol", "")
-		f.AssertEqual("the lobby", len(f.TextsPostedByAlice("lobby")), 0)
+		for _, name := range []string{"lobby", "ops", "spare"} {
+			f.AssertEqual("the messages in "+name, len(f.TextsPostedByAlice(name)), 0)
+		}
 	})
 }
 

@@ -12,17 +12,25 @@ import (
 	"moniker/sshfront/internal/chathistory"
 )
 
-// CheckNickOwner returns an error if the actor may mean an earlier owner of a nickname. A person confirms the new owner
-// by repeating the action, which the first parameter identifies. A program is refused each time, because it would repeat
-// the action without reading the question.
+// CheckNickOwner returns an error if a direct message may be meant for an earlier owner of a nickname. A person confirms
+// the new owner by repeating the action, which the first parameter identifies. A program is refused each time, because
+// it would repeat the action without reading the question.
 func (a Actor) CheckNickOwner(action string, current lease.Status) error {
-	question := action + current.Token.String()
 	switch {
-	case a.Kind.CanConfirm() && !a.needsConfirmation(question), !a.mayMeanEarlierOwner(current):
-		return nil
-	case !a.Kind.CanConfirm():
+	case a.Kind.IsPerson():
+		return a.confirmNickOwner(action, current)
+	case a.mayMeanEarlierOwner(current):
 		return newRefusal(fsm.NotTheirs, "Not sent, because the nickname %s has passed to another user, with the key %s. "+
 			"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
+	}
+	return nil
+}
+
+// confirmNickOwner asks for confirmation if the actor may mean an earlier owner of a nickname.
+func (a Actor) confirmNickOwner(action string, current lease.Status) error {
+	question := action + current.Token.String()
+	if !a.needsConfirmation(question) || !a.mayMeanEarlierOwner(current) {
+		return nil
 	}
 	r := ambiguousAudienceRefusal("The nickname %s has a new owner, with the key %s. If you mean that user, enter the line again.",
 		current.Display, id.Short(current.Owner))
@@ -34,7 +42,7 @@ func (a Actor) CheckNickOwner(action string, current lease.Status) error {
 // that nickname, or while a person was typing. The messages decide, because the owner log of a nickname covers only its
 // last few logins.
 func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
-	if !a.Kind.CanConfirm() {
+	if !a.Kind.IsPerson() {
 		a.Target = Target{} // a program does not look at a screen, so all messages count
 	}
 	var changedUnseen, knowsEarlierOwner bool
@@ -55,7 +63,7 @@ func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
 	case found:
 		return partner != current.Owner
 	}
-	return knowsEarlierOwner && (a.Kind.CanConfirm() || !complete) // a person may have seen the nickname in a room
+	return knowsEarlierOwner && (a.Kind.IsPerson() || !complete) // a person may have seen the nickname in a room
 }
 
 // lastDirectMessageWith returns the newest direct message that the actor has seen and in which the other user had the

@@ -131,10 +131,7 @@ func (a Actor) ResolveInvitee(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	if a.Kind.CanConfirm() {
-		err = a.CheckNickOwner("/invite", owned)
-	}
-	return User{owned.Owner, owned.Display}, err
+	return User{owned.Owner, owned.Display}, a.confirmNickOwner("/invite", owned)
 }
 
 // ResolveBannedUser resolves a typed nickname to a user who is banned or muted in the actor's room.
