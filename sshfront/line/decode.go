@@ -39,6 +39,8 @@ type decoder struct {
 	osc       bool // the current string is an operating system command
 	pressed   bool // a key was pressed since the last TakePressed
 	param     [24]byte
+
+	stringStart int // where the current control string begins in the draft of a plain editor
 }
 
 // Feed handles typed bytes and calls emit for each action, in order. The input may be split
@@ -214,6 +216,10 @@ func (e *Editor) decodeEscapeByte(b byte, emit func(Action)) {
 		d.state = stateSS3
 	case ']', 'P', 'X', '^', '_':
 		d.state, d.osc = stateString, b == ']'
+		if e.plain {
+			d.stringStart = len(e.draft)
+			e.insert(rune(b), emit)
+		}
 	case esc:
 		d.doubleEsc = true
 	case '(', ')', '$':
@@ -322,7 +328,8 @@ func (e *Editor) decodeSS3Byte(b byte, emit func(Action)) {
 }
 
 // decodeStringByte handles a byte of a control string, which ends with BEL or ST. Enter and Ctrl-C
-// also end it, so that an unfinished string cannot swallow the user's input.
+// also end it, so that an unfinished string cannot swallow the user's input. A plain editor has no echo that
+// would show a loss, so it treats the string as text until its terminator arrives.
 func (e *Editor) decodeStringByte(b byte, emit func(Action)) {
 	d := &e.dec
 	switch {
@@ -331,6 +338,11 @@ func (e *Editor) decodeStringByte(b byte, emit func(Action)) {
 	case b == 0x07:
 		d.state = stateGround
 		e.dispatchControlString(d.n, emit)
+	case e.plain:
+		if isControlByte(b) {
+			d.state = stateGround
+		}
+		e.decodeGroundByte(b, emit)
 	case b == 0x18 || b == 0x1a || d.n >= maxString:
 		d.state = stateGround
 	case b == '\r' || b == '\n' || b == 0x03:
@@ -345,9 +357,13 @@ func (e *Editor) decodeStringByte(b byte, emit func(Action)) {
 }
 
 // dispatchControlString handles a complete control string of n bytes. It ignores everything except the reply to
-// AskBackground outside a paste.
+// AskBackground outside a paste. A plain editor removes the string from its draft.
 func (e *Editor) dispatchControlString(n int, emit func(Action)) {
 	d := &e.dec
+	if e.plain {
+		e.remove(min(d.stringStart, len(e.draft)), len(e.draft), false)
+		return
+	}
 	if !d.osc || d.paste || n > len(d.param) {
 		return
 	}

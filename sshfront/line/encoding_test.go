@@ -35,6 +35,15 @@ func TestPipedCarriageReturnsInARowAreOneEnter(t *testing.T) {
 	}
 }
 
+func TestPipedControlStringIsTextUnlessItIsFinished(t *testing.T) {
+	const text = "a \x1bPassword wrong\nb\x1b]0;títle\a\x1b]8;;file:///c\x1b\\c\x1b]8;;\x1b\\\n\x1b]d\x1b[1me\r\x1b_f"
+	for _, size := range []int{1, 1024} {
+		if got := feedPlainEditor(text, size); !slices.Equal(got, []string{"a Password wrong", "bc", "]de", "_f"}) {
+			t.Errorf("%d bytes at a time: %q", size, got)
+		}
+	}
+}
+
 // A line with invalid UTF-8 must produce a Garbled action. Otherwise the line would silently lose letters, and
 // "café" would be sent as "caf".
 func TestPipedInvalidUTF8IsReportedAsGarbled(t *testing.T) {
