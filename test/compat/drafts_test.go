@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"moniker/test/support/rig"
 )
@@ -32,7 +33,7 @@ func draftCases() []draftCase {
 		u.awaitOutput("was opened to everybody")
 		u.awaitPrompt(u.room, "secrets")
 		u.awaitMessages(nil)
-		u.typeText("\r")
+		u.confirmHeldLine()
 		return []string{u.room + " secrets"}
 	}
 	return []draftCase{
@@ -72,7 +73,7 @@ func draftCases() []draftCase {
 			},
 			send: func(u *typist) []string {
 				u.awaitPrompt(u.room, "held")
-				u.typeText("\r")
+				u.confirmHeldLine()
 				return []string{u.room + " held"}
 			},
 		},
@@ -283,6 +284,12 @@ func (u *typist) press(keys, place, text string) {
 	u.t.Helper()
 	u.typeText(keys)
 	u.awaitPrompt(place, text)
+}
+
+// confirmHeldLine presses Enter after the half second without an Enter that a held line requires.
+func (u *typist) confirmHeldLine() {
+	<-time.After(time.Second / 2)
+	u.typeText("\r")
 }
 
 func (u *typist) beginReply() {

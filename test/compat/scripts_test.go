@@ -80,7 +80,9 @@ func scripts() []script {
 		{name: "prompt, msg, pause", steps: prompted("/msg bob one|", pause, pause, "two|", "/quit|"), meant: dm},
 		{name: "refused join", steps: early("/join #closed|one|two|/quit|")},
 		{name: "prompt, refused join", steps: prompted("/join #closed|one|two|", "/quit|")},
-		{name: "prompt, refused join, pause", steps: prompted("/join #closed|", awaitRefusal, pause, "one|", "/quit|"), meant: lobby[:1]},
+		{name: "prompt, refused join, pause", steps: prompted("/join #closed|", awaitRefusal, pause, "one|", "/quit|")},
+		{name: "prompt, refused join, empty line", steps: prompted("/join #closed|", awaitRefusal, pause, "one||", "/quit|")},
+		{name: "prompt, refused join, Ctrl-C", steps: prompted("/join #closed|", awaitRefusal, pause, "\x03", "one|", "/quit|"), meant: lobby[:1]},
 		{name: "line break", steps: early("one\ntwo|"), meant: lobby, promisedForLF: true},
 		{name: "prompt, line break", steps: prompted("one\ntwo|", "/quit|"), meant: lobby},
 		{name: "no last line end", steps: early("one|two"), meant: lobby, promisedForLF: true},
@@ -261,12 +263,12 @@ func (s script) grade(messages []string) string {
 
 func logScriptMatrix(t *testing.T, cells []string) {
 	const width = 5
-	matrix := fmt.Sprintf("%-28s", "")
+	matrix := fmt.Sprintf("%-33s", "")
 	for _, c := range scriptClients() {
 		matrix += fmt.Sprintf("| %-*s", 3*width, c.name)
 	}
 	for _, s := range scripts() {
-		matrix += fmt.Sprintf("\n%-28s", s.name)
+		matrix += fmt.Sprintf("\n%-33s", s.name)
 		for range scriptClients() {
 			matrix += fmt.Sprintf("| %-*s%-*s%-*s", width, cells[0], width, cells[1], width, cells[2])
 			cells = cells[3:]

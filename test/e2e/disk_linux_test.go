@@ -152,7 +152,7 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 		r := operate(check)
 		return strings.Count(r.Out, "almost full") == len(nodeNames()) && !strings.Contains(r.Out, "refused")
 	})
-	carol.typeKeys("\r")
+	carol.confirmHeldLine()
 	carol.waitForMessage("carol", "is there room", waitTimeout)
 	checkHistory()
 

@@ -340,7 +340,7 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 	for i, line := range waiting {
 		c.checkNotPosted(t, waiting[i:], "it was of a session that had ended, and went out by itself")
 		c.alice.waitForPrompt("#lobby alice> " + line)
-		c.alice.typeKeys("\r")
+		c.alice.confirmHeldLine()
 		rig.Eventually(t, waitTimeout, line+" is said now", func() bool { return c.observer.count("alice", line) == 1 })
 	}
 	c.dora.typeKeys("\x15")

@@ -119,6 +119,14 @@ func (p *terminal) sendLine(line string) {
 	p.typeKeys(line + "\r")
 }
 
+// confirmHeldLine presses Enter after the half second without an Enter that a held line requires. The screen must
+// already show the effect of the previous Enter.
+func (p *terminal) confirmHeldLine() {
+	p.t.Helper()
+	<-time.After(time.Second / 2)
+	p.typeKeys("\r")
+}
+
 // countMessages returns how many messages on the screen have the given author and text. A message has the form "10:31
 // alice text".
 func (p *terminal) countMessages(author, text string) int {
