@@ -259,9 +259,10 @@ func TestPendingLinesAreNotSentToAnotherRoomAfterKick(t *testing.T) {
 	w.ResumeCommits()
 	alice.WaitForText("you were moved to #lobby")
 	alice.Type("\r/quit\r")
-	for _, text := range []string{"in flight", "queued", "a draft"} {
+	for _, text := range []string{"in flight", "queued"} {
 		alice.WaitForText("(Up brings it back): " + text + "\r\n")
 	}
+	alice.WaitForText("Not sent: a draft\r\n")
 	alice.WaitForText("Bye.")
 	if all := w.PostedTexts("#lobby"); len(all) != 0 {
 		t.Errorf("said in the lobby: %q", all)

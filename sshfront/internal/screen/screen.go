@@ -133,7 +133,7 @@ func (s *Screen) ShowRefusal(text string) {
 	s.ShowHint(text)
 }
 
-// ShowUnsent shows the refusal of a message. For a viewer, it stands out from other responses.
+// ShowUnsent shows the refusal of a message. At a terminal, it stands out from other responses.
 func (s *Screen) ShowUnsent(text string) {
 	if !s.Kind.IsTerminal() {
 		s.ShowRefusal(text)
@@ -188,7 +188,7 @@ type Message struct {
 	Mentioned bool     // the message mentions the reader
 	Bold      []string // search matches to highlight
 	ID        id.Event
-	Fold      bool // a viewer sees only a few rows of a long message
+	Fold      bool // a terminal shows only a few rows of a long message
 }
 
 // ShowMessage renders a chat message above the prompt.

@@ -45,7 +45,7 @@ func (g *feedGap) showMarker(history chathistory.Reader, searched bool) {
 	}
 	var here []mention.Place
 	for _, p := range g.places {
-		if p.Name != t.Place && t.screen.Kind.IsTerminal() { // A viewer's /history shows only one place.
+		if p.Name != t.Place && t.screen.Kind.IsTerminal() { // At a terminal, /history shows only one place.
 			g.showCount([]mention.Place{p}, chathistory.Missing{}, searched, "/history "+t.placeTitle(p.Name))
 		} else {
 			here = append(here, p)
