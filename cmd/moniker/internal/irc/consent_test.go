@@ -151,16 +151,17 @@ func TestDirectMessageIsRefusedIfClientMissedChangeOfNickOwner(t *testing.T) {
 	mallory.expect()
 }
 
-// The bridge binds only the nicknames of recent conversations by itself.
+// The bridge by itself knows only the nicknames in the last messages of a conversation.
 func TestDirectMessageToNewNickOwnerNeedsConfirmation(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()
 	alice.sync("PRIVMSG bob :hello")
 	bob.sync("NICK robert", "MONIKER release bob")
-	alice.sync("PRIVMSG robert :hello again")
+	alice.sync(numberedLines("PRIVMSG robert :line %d", 0, 60)...)
 	mallory := n.logIn("mallory")
 	mallory.sync("NICK bob")
 	alice = n.logIn("alice")
+	alice.sync("JOIN #lobby", "NAMES #lobby") // the bridge now knows the new owner, and sets to_owner
 	alice.sendAndExpect("PRIVMSG bob :first line", "NOTICE alice :The nickname bob has a new owner, ...")
 	alice.sendAndExpect("PRIVMSG bob :second line", "NOTICE alice :The nickname bob has a new owner, ...")
 	alice.sendAndExpect("PRIVMSG bob :second line")
