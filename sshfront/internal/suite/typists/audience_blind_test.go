@@ -29,8 +29,17 @@ func (p *typist) writeBlind() {
 		intended.certain = intended.certain && p.isUndisturbedSince(looked) // a doubt lasts until the typist looks
 		intended.private = intended.private && d.opened.IsZero()            // opening a room starts no doubt
 		p.enterText(how, intended)
+		if d.chance(30) {
+			p.repeatEnter()
+		}
 		p.pauseBlind(800)
 	}
+}
+
+// repeatEnter presses Enter again without looking, as a habit or a key that is held down does. It follows submitText,
+// whose pause is also shorter than glanceMillis.
+func (p *typist) repeatEnter() {
+	p.typeText(strings.Repeat("\r", oneOf(p.d, 1, 1, 2, 8)))
 }
 
 // enterText types a new text and presses Enter, without looking at the screen.

@@ -15,6 +15,26 @@ const (
 	monikerChat = "moniker chat"
 )
 
+// terminalModel is a kind of terminal emulator. The same invariants hold for all of them.
+type terminalModel struct {
+	name          string
+	term          string // the value of TERM
+	reportsCursor bool
+}
+
+var (
+	xterm          = terminalModel{"xterm", "xterm-256color", true}
+	dumbTerminal   = terminalModel{"dumb", "dumb", false}
+	silentTerminal = terminalModel{"silent", "xterm-256color", false}
+	terminalModels = []terminalModel{xterm, dumbTerminal, silentTerminal}
+)
+
+// nextModel returns the models in turn. The seed chooses the first one.
+func (d *simulation) nextModel() terminalModel {
+	d.models++
+	return terminalModels[(d.seed+d.models+1)%uint64(len(terminalModels))]
+}
+
 // simTerminal is a simulated keyboard and screen on which a client runs.
 type simTerminal struct {
 	*actor
@@ -24,10 +44,10 @@ type simTerminal struct {
 	resized chan struct{}
 }
 
-func newSimTerminal(d *simulation, a *actor, width, height int) *simTerminal {
+func newSimTerminal(d *simulation, a *actor, model terminalModel, width, height int) *simTerminal {
 	p := &simTerminal{actor: a, d: d, keys: make(chan []byte, 1000), resized: make(chan struct{}, 100)}
-	p.screen = &scrollScreen{answers: p.keys, cooked: a.clientKind == withoutPty, width: width, height: height}
-	a.screenText = p.screen.String
+	p.screen = &scrollScreen{model: model, answers: p.keys, cooked: a.clientKind == withoutPty, width: width, height: height}
+	a.screenText = func() string { return "(" + model.name + ")\n" + p.screen.String() }
 	return p
 }
 
@@ -37,7 +57,7 @@ func (p *simTerminal) runChat(ctx context.Context, nodes []string) {
 		Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return p.d.dial(p.actor, p.login, node) },
 		Open: func() (resume.Terminal, error) {
 			return resume.Terminal{
-				Keys: p.keys, Screen: p.screen, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1"},
+				Keys: p.keys, Screen: p.screen, Term: p.screen.model.term, Env: map[string]string{"NO_COLOR": "1"},
 				Size: p.screen.size, Resized: p.resized,
 			}, nil
 		},
@@ -57,10 +77,7 @@ func (p *simTerminal) runSSH(ctx context.Context, name, node string) error {
 	s.Stdout, s.Stderr = p.screen, p.screen
 	in, _ := s.StdinPipe() // errors are ignored here, because starting the shell would fail too
 	_ = s.Setenv("NO_COLOR", "1")
-	if p.clientKind != withoutPty {
-		width, height := p.screen.size()
-		_ = s.RequestPty("xterm-256color", height, width, nil)
-	}
+	p.requestPty(s)
 	// OpenSSH sends what was typed ahead without waiting for an answer to its request for a shell.
 	var ahead []byte
 	for len(p.keys) > 0 {
@@ -72,6 +89,28 @@ func (p *simTerminal) runSSH(ctx context.Context, name, node string) error {
 	}
 	p.d.running.Go(func() { p.forwardInput(ctx, s, in) })
 	return s.Wait()
+}
+
+// requestPty asks for the pty that OpenSSH would ask for. It ignores errors, because starting the shell would fail too.
+func (p *simTerminal) requestPty(s *ssh.Session) {
+	switch p.clientKind {
+	case withoutPty:
+	case scriptWithPty: // OpenSSH sends neither a size nor modes if its input is a pipe
+		_ = s.RequestPty(p.screen.model.term, 0, 0, nil)
+	default:
+		width, height := p.screen.size()
+		_ = s.RequestPty(p.screen.model.term, height, width, nil)
+	}
+}
+
+// start runs the client until the test ends. Other checks fail if it exits early.
+func (p *simTerminal) start() {
+	ctx := p.d.t.Context()
+	if p.clientKind == monikerChat {
+		p.d.running.Go(func() { p.runChat(ctx, []string{"n1", "n2"}) })
+	} else {
+		p.d.running.Go(func() { _ = p.runSSH(ctx, p.login, "n1") })
+	}
 }
 
 func (p *simTerminal) forwardInput(ctx context.Context, s *ssh.Session, to io.Writer) {

@@ -33,6 +33,7 @@ var (
 // scrollScreen emulates a terminal with scrollback and records when each row was drawn. It supports only single-width
 // characters. It exists because rig.Screen would dominate the run time.
 type scrollScreen struct {
+	model   terminalModel
 	answers chan<- []byte // receives the terminal's replies to queries, which become its input
 	cooked  bool          // a line feed implies a carriage return
 
@@ -76,7 +77,7 @@ func (s *scrollScreen) Write(p []byte) (int, error) {
 		s.drawn += len(m[0])
 	}
 	s.mu.Unlock()
-	if answer != "" {
+	if answer != "" && s.model.reportsCursor {
 		s.answers <- []byte(answer)
 	}
 	return len(p), nil

@@ -24,7 +24,7 @@ type typist struct {
 
 // newTypist starts a typist, who calls act at each empty prompt.
 func newTypist(d *simulation, a *actor, act func(*typist)) *typist {
-	p := &typist{simTerminal: newSimTerminal(d, a, scrollWidth, scrollHeight)}
+	p := &typist{simTerminal: newSimTerminal(d, a, d.nextModel(), scrollWidth, scrollHeight)}
 	nodes := oneOf(d, []string{"n1", "n2"}, []string{"n2", "n1"})
 	if a.clientKind == monikerChat {
 		d.running.Go(func() { p.runChat(d.t.Context(), nodes) })
@@ -317,6 +317,7 @@ func (p *typist) resendDraft(draft string) {
 		return
 	}
 	x := &markedText{writer: p.actor, how: "returned text", marks: p.d.findMarks(draft), begun: time.Now()}
+	x.mustPost = intended.certain && !strings.HasPrefix(draft, "/") && x.marks[0].line != nil // a restored draft can still be held
 	for _, m := range x.marks {
 		m.text, m.intended = x, intended
 	}

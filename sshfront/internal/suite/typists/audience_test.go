@@ -35,7 +35,8 @@ const numFixedSeeds = 150
 //   - No message is made of two typed lines. The rows of a paste count as one line.
 //   - Every text is posted or returned to the prompt, or its writer gets a notice. With plain ssh, a text may be lost
 //     when the node dies.
-//   - If nothing disturbs the writer of a text, the text is posted without any further keystroke.
+//   - If nothing disturbs the writer of a text, the text is posted without any further keystroke. So is a
+//     held text that its writer has read and confirmed.
 func TestMessagesReachOnlyTheirAudience(t *testing.T) {
 	for name, act := range map[string]func(*typist){
 		"random": (*typist).doRandomAction, "second Enter": (*typist).retypeAfterRefusal, "Alt-A": (*typist).answerByAltA,

@@ -10,6 +10,8 @@
 //	places_test.go      no client is shown text from a place that its user cannot read
 //
 // The first five share the simulation in simulation_test.go. The test of places draws its steps with package rapid.
+// The seed chooses each terminal: an xterm, a dumb terminal, or a silent one, which never reports its cursor.
+// doubt_test.go plays fixed cases after a failed switch, with these terminals, a script and a pipe.
 //
 // # More seeds
 //

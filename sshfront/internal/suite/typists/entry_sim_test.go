@@ -141,9 +141,10 @@ func (e *entrySim) newClient(kind string) *entryClient {
 	e.clients++
 	a := &actor{login: e.user.login, clientKind: kind}
 	v := &entryClient{
-		simTerminal: newSimTerminal(e.d, a, scrollWidth, oneOf(e.d, 24, 50)),
-		label:       fmt.Sprintf("client %d (%s)", e.clients, kind), visited: map[*entryRoom]bool{},
+		simTerminal: newSimTerminal(e.d, a, e.d.nextModel(), scrollWidth, oneOf(e.d, 24, 50)),
+		visited:     map[*entryRoom]bool{},
 	}
+	v.label = fmt.Sprintf("client %d (%s, %s)", e.clients, kind, v.screen.model.name)
 	e.step.login = v
 	e.step.firstLogin = !e.user.rooms[room.Lobby]
 	e.record("%s logs in", v.label)
@@ -315,9 +316,7 @@ func (p *simTerminal) runPiped(input, node string) error {
 	}
 	s.Stdin, s.Stdout, s.Stderr = strings.NewReader(input), p.screen, p.screen
 	_ = s.Setenv("NO_COLOR", "1") // errors are ignored here, because starting the shell would fail too
-	if p.clientKind == scriptWithPty {
-		_ = s.RequestPty("xterm-256color", 0, 0, nil) // OpenSSH sends neither a size nor modes if its input is a pipe
-	}
+	p.requestPty(s)
 	if err := s.Shell(); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 // TestAttentiveTypistIsHeldOnlyInDoubt checks that a user who reads the prompt before each line is held exactly once
 // after a failed switch, a kick or a lost place, and never otherwise, whatever the round trip.
 func TestAttentiveTypistIsHeldOnlyInDoubt(t *testing.T) {
-	for _, client := range []string{plainSSH, monikerChat} {
+	for _, client := range terminalClients[:long.Size(2, 4, len(terminalClients))] {
 		for _, roundTrip := range []time.Duration{600 * time.Millisecond, 150 * time.Millisecond, 0}[:long.Size(1, 1, 3)] {
 			t.Run(fmt.Sprint(client, "/", roundTrip), func(t *testing.T) {
 				forEachSeed(t, long.Size(1, 1, 5), func(t *testing.T, seed uint64) {
@@ -40,14 +40,10 @@ type attentiveTypist struct {
 	lines int // the number of lines written
 }
 
-func runAttentiveTypist(d *simulation, client string) {
-	a := d.addActor("alice", client, "#dev")
-	p := &attentiveTypist{typist: typist{simTerminal: newSimTerminal(d, a, scrollWidth, scrollHeight)}}
-	if client == monikerChat {
-		d.running.Go(func() { p.runChat(d.t.Context(), []string{"n1", "n2"}) })
-	} else {
-		d.running.Go(func() { _ = p.runSSH(d.t.Context(), a.login, "n1") }) // other checks fail if ssh exits early
-	}
+func runAttentiveTypist(d *simulation, client clientSetup) {
+	a := d.addActor("alice", client.kind, "#dev")
+	p := &attentiveTypist{typist: typist{simTerminal: newSimTerminal(d, a, client.model, scrollWidth, scrollHeight)}}
+	p.start()
 	d.spawn(p.receiveMessages)
 	d.spawn(func() {
 		p.writeWithoutDoubt()
@@ -199,13 +195,15 @@ func (p *attentiveTypist) expectSent(after, command, place string) {
 	}
 }
 
-// expectHeldOnce checks that a line returns to the lobby's prompt, that Enter sends it, and that the next is not held.
+// expectHeldOnce checks that a line returns to the lobby's prompt, that a later Enter sends it, and that the next
+// is not held.
 func (p *attentiveTypist) expectHeldOnce(after string) {
 	text := p.writeLine("")
 	if p.isPosted(text, room.Lobby) || p.screen.prompt().draft != text {
 		p.fail("after %s, %s does not return to the prompt", after, text)
 		return
 	}
+	p.d.pause(glanceMillis, glanceMillis)
 	p.press("\r")
 	p.awaitResult(text)
 	if !p.isPosted(text, room.Lobby) {

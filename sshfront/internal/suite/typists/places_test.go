@@ -66,10 +66,11 @@ func TestMessagesDoNotLeakAcrossPlaces(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		// Nested slices give longer sequences than a flat rapid slice, and still shrink to a single step.
 		steps := slices.Concat(rapid.SliceOfN(rapid.SliceOfN(step, 0, 12), 8, 8).Draw(rt, "steps")...)
+		term := rapid.SampledFrom([]string{silentTerminal.term, dumbTerminal.term}).Draw(rt, "term")
 		broken := ""
-		synctest.Test(t, func(t *testing.T) { broken = newPlaceSim(t).runSteps(steps) })
+		synctest.Test(t, func(t *testing.T) { broken = newPlaceSim(t, term).runSteps(steps) })
 		if broken != "" {
-			shortest = broken
+			shortest = "TERM=" + term + "\n" + broken
 			rt.Fatal("a law is broken") // package rapid shrinks a failure only if its message stays the same
 		}
 	})
@@ -117,6 +118,7 @@ func resolvePlace(named string) string {
 // leader.
 type placeSim struct {
 	t          *testing.T
+	term       string // TERM of the terminals, which never report their cursor
 	w          *fakecluster.Cluster
 	listener   *fake.Listener
 	running    sync.WaitGroup
@@ -171,9 +173,9 @@ type placeClient struct {
 }
 
 // newPlaceSim returns a simulation with three terminals in a room that already has history.
-func newPlaceSim(t *testing.T) *placeSim {
+func newPlaceSim(t *testing.T, term string) *placeSim {
 	r := &placeSim{
-		t: t, w: fakecluster.NewLagging(t), listener: fake.Listen(),
+		t: t, term: term, w: fakecluster.NewLagging(t), listener: fake.Listen(),
 		typed: map[string]string{}, clients: map[string]*placeClient{}, left: map[string]id.Event{}, texts: messageVersionsByWord{},
 	}
 	r.w.Set(setting.LimitRoomMessages, placeMessageLimit)
@@ -460,7 +462,7 @@ func (r *placeSim) ensureTerminal(name string) *placeClient {
 	}
 	pc := r.startSSHClient(name, func(c *ssh.Session) error {
 		if name == "terminal" {
-			if err := c.RequestPty("xterm-256color", 24, 200, nil); err != nil {
+			if err := c.RequestPty(r.term, 24, 200, nil); err != nil {
 				return err
 			}
 		}
@@ -556,7 +558,7 @@ func (r *placeSim) runChat(ctx context.Context, pc *placeClient) {
 			}
 		},
 		Open: func() (resume.Terminal, error) {
-			return resume.Terminal{Keys: pc.keys, Screen: &pc.out, Term: "xterm-256color", Size: func() (int, int) { return 200, 24 }}, nil
+			return resume.Terminal{Keys: pc.keys, Screen: &pc.out, Term: r.term, Size: func() (int, int) { return 200, 24 }}, nil
 		},
 	})
 }

@@ -32,11 +32,11 @@ func startTerminalDevice(r *readPositionSim, v *device) {
 	if v.clientKind == withoutPty { // without a PTY, the node cannot know which lines have scrolled off the screen
 		width, height = 1<<10, 1<<20
 	}
-	t := &terminalDevice{simTerminal: newSimTerminal(d, v.actor, width, height), r: r, v: v}
+	t := &terminalDevice{simTerminal: newSimTerminal(d, v.actor, d.nextModel(), width, height), r: r, v: v}
 	ctx, cancel := context.WithCancel(d.t.Context())
 	v.client, v.end = t, cancel
 	nodes := oneOf(d, []string{"n1", "n2"}, []string{"n2", "n1"})
-	r.record("%s logs in at %dx%d", v.label, width, height)
+	r.record("%s logs in at %dx%d (%s)", v.label, width, height, t.screen.model.name)
 	d.running.Go(func() {
 		if v.clientKind == monikerChat {
 			t.runChat(ctx, nodes)

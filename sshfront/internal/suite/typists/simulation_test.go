@@ -61,6 +61,7 @@ type simulation struct {
 	backgroundUsers []*actor // users who post messages and claim other users' nicknames
 	sessions        map[*actor]id.Session
 	renames         int
+	models          uint64 // the number of calls of nextModel
 
 	mu    sync.Mutex // guards links and each node's server field
 	nodes map[string]*simNode
