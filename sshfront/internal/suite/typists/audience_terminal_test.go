@@ -18,6 +18,7 @@ type typist struct {
 	*simTerminal
 	pending      []*markedText
 	clearedAt    time.Time // when the typist last knew that the place was not in doubt
+	deselectedAt time.Time // when the typist last pressed Esc
 	hasLeftDraft bool      // a switch may restore a draft, which the next keys would continue
 	done         bool
 }
@@ -286,8 +287,9 @@ func (p *typist) reviewPendingTexts() {
 			}
 		case shown.draft != "":
 			p.clearPrompt()
-		case shown.hasSelection:
+		case p.mayHaveSelection():
 			p.press(fronttest.KeyEsc)
+			p.deselectedAt = time.Now()
 		case p.suspectsDoubt():
 			p.clearPrompt()
 		default:
@@ -295,6 +297,17 @@ func (p *typist) reviewPendingTexts() {
 		}
 	}
 	d.t.Errorf("seed %d: %s gets no empty prompt:\n%s", d.seed, p.login, p.screen)
+}
+
+// mayHaveSelection reports whether the screen shows a selected message. A dumb terminal has no status row, and prints
+// the selection once.
+func (p *typist) mayHaveSelection() bool {
+	if p.screen.model != dumbTerminal {
+		return p.screen.prompt().hasSelection
+	}
+	return slices.ContainsFunc(p.screen.scrollback(), func(row scrollRow) bool {
+		return row.at.After(p.deselectedAt) && strings.Contains(row.String(), "(Esc")
+	})
 }
 
 // clearPrompt presses Ctrl-C, which discards the line and ends any doubt about the place.
@@ -456,7 +469,7 @@ func originalMessageID(e *turn.Event) id.Event {
 func (p *typist) editAudience() audience {
 	here := p.promptAudience()
 	here.certain = false
-	if p.screen.prompt().hasSelection {
+	if p.mayHaveSelection() {
 		return here
 	}
 	for _, row := range p.screen.visibleRows() {
