@@ -335,12 +335,15 @@ func (s *Screen) Columns() int {
 // Resize adapts the screen to the current size of the terminal.
 func (s *Screen) Resize() {
 	size := s.term.size.Load()
-	if size == s.size || s.IsDumb() {
+	if size == s.size || !s.term.PTY {
 		return
 	}
 	s.size = size
 	if width, height := s.term.Cells(); width != s.style.Width || height != s.height {
-		s.style.Width, s.height = width, height
+		s.height = height
+		if !s.IsDumb() { // A dumb terminal wraps by itself, but its rows are counted too.
+			s.style.Width = width
+		}
 		s.scroll.invalidateDrawnRows()
 		s.Editor.Resize(width, height)
 		s.showPresenceLine()

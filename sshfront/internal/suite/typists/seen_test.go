@@ -64,6 +64,33 @@ func TestListedMentionsBecomeReadDespiteFeedGap(t *testing.T) {
 	})
 }
 
+func TestMessagesThatScrollOffNarrowedTerminalAreListedAgain(t *testing.T) {
+	for _, model := range terminalModels {
+		synctest.Test(t, func(t *testing.T) {
+			d := newSimulation(t, 1)
+			p := newSimTerminal(d, d.addActor("alice", plainSSH), model, scrollWidth, scrollHeight)
+			p.start()
+			d.spawn(func() {
+				d.pause(1000, 1000)
+				p.screen.resize(40, scrollHeight)
+				p.resized <- struct{}{}
+				d.pause(1000, 1000)
+				d.commit(d.roomOperator, fsm.Post{To: p.name, Text: "oldest"})
+				for range scrollHeight / 2 { // each message has one row at the old width, and at least three now
+					d.commit(d.roomOperator, fsm.Post{To: p.name, Text: strings.Repeat("word ", 18)})
+				}
+				d.pause(1000, 1000)
+				p.keys <- []byte("x")
+				d.pause(1000, 1000)
+				if n := strings.Count(p.screen.takeNewOutput(), "oldest"); n != 2 {
+					t.Errorf("the oldest message is printed %d times, want 2:\n%s", n, p.screenText())
+				}
+			})
+			d.run()
+		})
+	}
+}
+
 // coverageCase is a situation that the test must cover. A run is valid only if each case occurs for at least one
 // message. Except for awaitedKey, that message must be addressed to the user.
 type coverageCase string
