@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+	"time"
 
 	"moniker/sshfront/chat"
 	"moniker/sshfront/resume"
@@ -208,6 +209,7 @@ func (q *Queue) restoreSight(saved resume.Ahead) {
 	if saved.Next || saved.Doubt.Open { // The receipt is lost with its node.
 		q.sight.doubt = why
 	}
+	q.sight.enteredAt = time.Now() // The client now repeats its last keys, whose pauses are unknown.
 	if saved.News.Open {
 		q.record(newSender)
 	}

@@ -175,3 +175,26 @@ func (p *doubtingClient) checkWaysBack() {
 		}
 	}
 }
+
+func TestDoubleEnterAcrossFailoverPublishesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newSimulation(t, 1)
+		p := &doubtingClient{simTerminal: newSimTerminal(d, d.addActor("alice", monikerChat), xterm, scrollWidth, scrollHeight)}
+		p.start()
+		d.spawn(func() {
+			d.pause(1000, 1000)
+			p.failSwitch("/query bsos", 1000)
+			text := p.newText()
+			p.send(text+"\r", 100)
+			d.cluster.PauseCommits() // as during an election
+			d.currentConn(p.actor).conn.Close()
+			p.send("\r", 2000)
+			d.cluster.ResumeCommits()
+			d.pause(3000, 3000)
+			p.expectPlaces("a double Enter across a failover", text)
+			p.send("\r", 1000)
+			p.expectPlaces("a failover, a wait and Enter", text, room.Lobby)
+		})
+		d.run()
+	})
+}
