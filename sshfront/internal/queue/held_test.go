@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/sshfront/internal/fronttest"
@@ -76,6 +77,7 @@ func TestEnterConfirmsHeldLineOnlyAfterHalfSecondWithoutEnter(t *testing.T) {
 			alice.Type("\r")
 		}
 		time.Sleep(500 * time.Millisecond)
+		synctest.Wait()
 		o.AssertAlicePosted("#lobby")
 		o.Press(alice, "\r")
 		o.AssertAlicePosted("#lobby", "one")
