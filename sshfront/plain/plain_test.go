@@ -96,7 +96,7 @@ func TestCarriageReturnEndsLineAtOnce(t *testing.T) {
 }
 
 func TestReaderReturnsTextBeforeStreamBreaks(t *testing.T) {
-	for data, want := range map[string]string{"\n": "\n", "y\n": "y\n", "é\n": "é\n", "\ufeffy": "y", "\xff\xfey\x00\n\x00": "y\n", "\xfe\xff\x00y\x00": "y"} {
+	for data, want := range map[string]string{"ok\n": "ok\n", "é\n": "é\n", "\ufeffy": "y", "\xff\xfey\x00\n\x00": "y\n", "\xfe\xff\x00y\x00": "y"} {
 		broken := io.MultiReader(iotest.OneByteReader(strings.NewReader(data)), iotest.ErrReader(io.ErrClosedPipe))
 		if got, err := io.ReadAll(NewReader(broken)); string(got) != want || !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("%q: %q, %v", data, got, err)

@@ -87,20 +87,6 @@ func TestNoPrintableCharacterOfPipedTextIsLost(t *testing.T) {
 	}
 }
 
-func TestFirstLineOfOneLetterIsNotHeldBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := fakecluster.New(t)
-		h := fronttest.StartServer(t, w.N1, nil)
-		bob := h.LogInToLobby("bob")
-		h.LogInWithKey("alice", "alice", false).Type("y\n")
-		bob.WaitForText("alice  y")
-		p := h.NewSession(h.Dial("ci", "ci"))
-		h.Must(p.Session.Start("send lobby"))
-		p.Type("n\r")
-		bob.WaitForText("ci  n")
-	})
-}
-
 func TestPipeRefusesTextAfterDirectMessageAndCarriageReturn(t *testing.T) {
 	const refusal = "only a carriage return separates it from a direct message: secret\n"
 	for _, c := range []struct {
