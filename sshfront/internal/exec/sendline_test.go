@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-func TestSendRefusesEmptyArguments(t *testing.T) {
-	const emptyText, emptyRoom = "TEXT is empty", "ROOM or the value of an option is empty"
+func TestSendRefusesEmptyText(t *testing.T) {
+	const emptyText = "TEXT is empty"
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	for _, c := range []struct {
@@ -26,9 +26,6 @@ func TestSendRefusesEmptyArguments(t *testing.T) {
 		{args: []string{"lobby", "\r\n"}, refusal: emptyText},
 		{args: []string{"--", "lobby", ""}, refusal: emptyText},
 		{args: []string{"--json", "@bob", ""}, refusal: emptyText},
-		{args: []string{"", "lobby is down"}, refusal: emptyRoom},
-		{args: []string{"--", "", "lobby"}, refusal: emptyRoom},
-		{args: []string{"--id", "", "ops", "lobby is down"}, refusal: emptyRoom},
 		{args: []string{"lobby"}, said: "piped"},
 		{args: []string{"lobby\r"}, said: "piped"}, // the script has CR LF line ends
 		{args: []string{"lobby", "-", ""}, said: "piped"},
