@@ -253,7 +253,7 @@ func (s *Screen) Flush() {
 		buf = s.Editor.AppendClearScreen(buf)
 	}
 	buf = s.appendTitle(s.Editor.AppendRedraw(buf, s.above))
-	s.updateScrollAfterDraw()
+	s.updateScrollAfterDraw(buf)
 	buffers.put(s.above)
 	s.above = nil
 	if s.Frame != nil {

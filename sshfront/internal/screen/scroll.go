@@ -1,5 +1,7 @@
 package screen
 
+import "bytes"
+
 // Row is the sequence number of a row of terminal output. The zero Row counts as scrolled off the screen.
 type Row int64
 
@@ -57,10 +59,13 @@ func (s *Screen) lastOffscreenRow() Row {
 }
 
 // updateScrollAfterDraw updates the scroll position after the finished lines and the editor's live area have been
-// drawn.
-func (s *Screen) updateScrollAfterDraw() {
+// drawn as output.
+func (s *Screen) updateScrollAfterDraw(output []byte) {
 	s.countRows()
 	c := &s.scroll
+	if s.IsDumb() { // A dumb terminal also keeps each entered line, and each draft that output has interrupted.
+		c.last += Row(bytes.Count(output, []byte("\n")) - bytes.Count(s.above, []byte("\n")))
+	}
 	c.counted, c.flushed = 0, c.last
 	c.scrolledOff = max(c.scrolledOff, s.lastOffscreenRow())
 }

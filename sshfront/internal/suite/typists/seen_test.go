@@ -64,26 +64,32 @@ func TestListedMentionsBecomeReadDespiteFeedGap(t *testing.T) {
 	})
 }
 
-func TestMessagesThatScrollOffNarrowedTerminalAreListedAgain(t *testing.T) {
-	for _, model := range terminalModels {
+func TestMessagesThatScrollOffDumbTerminalAreListedAgain(t *testing.T) {
+	for name, prepare := range map[string]func(*simTerminal){ // either makes each message take at least two rows
+		"narrowed": func(p *simTerminal) {
+			p.screen.resize(40, scrollHeight)
+			p.resized <- struct{}{}
+		},
+		"with a draft": func(p *simTerminal) { p.keys <- []byte("draft") },
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newSimulation(t, 1)
-			p := newSimTerminal(d, d.addActor("alice", plainSSH), model, scrollWidth, scrollHeight)
+			p := newSimTerminal(d, d.addActor("alice", plainSSH), dumbTerminal, scrollWidth, scrollHeight)
 			p.start()
 			d.spawn(func() {
 				d.pause(1000, 1000)
-				p.screen.resize(40, scrollHeight)
-				p.resized <- struct{}{}
+				prepare(p)
 				d.pause(1000, 1000)
 				d.commit(d.roomOperator, fsm.Post{To: p.name, Text: "oldest"})
-				for range scrollHeight / 2 { // each message has one row at the old width, and at least three now
-					d.commit(d.roomOperator, fsm.Post{To: p.name, Text: strings.Repeat("word ", 18)})
+				for range scrollHeight / 2 {
+					d.pause(500, 500)
+					d.commit(d.roomOperator, fsm.Post{To: p.name, Text: strings.Repeat("word ", 10)})
 				}
 				d.pause(1000, 1000)
 				p.keys <- []byte("x")
 				d.pause(1000, 1000)
 				if n := strings.Count(p.screen.takeNewOutput(), "oldest"); n != 2 {
-					t.Errorf("the oldest message is printed %d times, want 2:\n%s", n, p.screenText())
+					t.Errorf("%s: the oldest message is printed %d times, want 2:\n%s", name, n, p.screen)
 				}
 			})
 			d.run()
