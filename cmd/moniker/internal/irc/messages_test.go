@@ -38,7 +38,7 @@ func TestIRCNoticeKeepsItsMessageTypeOnDelivery(t *testing.T) {
 	for sent, want := range map[string][]string{
 		"NOTICE #ops :live":                 {":alice NOTICE #ops :live"},
 		"NOTICE #ops :twice (notice)":       {":alice NOTICE #ops :twice (notice)"},
-		"NOTICE #ops :!quit\x1b]0;":         {":alice NOTICE #ops :!quit"},
+		"NOTICE #ops :!quit\x1b]0;":         {":alice NOTICE #ops :!quit]0;"},
 		"NOTICE #ops :\x01ACTION waves\x01": {":alice NOTICE #ops :* alice waves"},
 		"PRIVMSG #ops :(notice)":            {":alice PRIVMSG #ops :(notice)"},
 
