@@ -23,6 +23,18 @@ func TestMsgCommandProposesDirectMessage(t *testing.T) {
 	}
 }
 
+func TestMsgCommandKeepsIndentOfFirstLine(t *testing.T) {
+	const yaml = "  - name: db\n    port: 5432"
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	w.connect("bob", 1)
+	for _, separator := range []string{" ", "\n", " \n"} {
+		if got := w.proposedPostForCommand("alice", "/msg bob"+separator+yaml).Text; got != yaml {
+			t.Errorf("after %q, the text is %q", separator, got)
+		}
+	}
+}
+
 func TestMsgCommandReportsOfflineRecipient(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)

@@ -36,6 +36,18 @@ func EndsWithEmptyArgument(line string) bool {
 // closed, Cut returns ErrQuote, and the word is the raw input up to the next whitespace.
 func Cut(s string) (word, rest string, err error) { return cut(s, true) }
 
+// KeepIndent returns the rest of a line, as Cut has returned it. If the rest has several lines, it gets back the indent
+// of the first one, which is all whitespace after the separating character or the last line end.
+func KeepIndent(line, rest string) string {
+	if !strings.Contains(Trim(rest), "\n") {
+		return rest
+	}
+	before := line[:len(line)-len(rest)]
+	gap := before[len(strings.TrimRightFunc(before, IsSpace)):]
+	_, separator := utf8.DecodeRuneInString(gap)
+	return gap[max(separator, strings.LastIndexByte(gap, '\n')+1):] + rest
+}
+
 // CutQuoted splits a quoted string off the start of s. It returns the raw text between the quotes and the remainder.
 // A closing quote counts only before whitespace or at the end of s. ok is false if s does not start with quoted,
 // non-blank text.
