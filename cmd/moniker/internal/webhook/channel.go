@@ -13,9 +13,12 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// queryTimeout limits the query for the rooms. It is long enough for an election, and for the messages that wait
-// for the rate limit before the query.
-const queryTimeout = 5 * time.Second
+// The query for the rooms may have to wait for an election. In a storm it also waits behind one message for each room,
+// and the default rate limit lets one pass a second.
+const (
+	queryTimeout        = 5 * time.Second
+	queryTimeoutPerRoom = time.Second
+)
 
 var (
 	errUserChannel = errors.New("the channel names a user, and this webhook posts only in rooms")
@@ -72,7 +75,8 @@ func (c *roomChooser) checkOthersAreOpen() error {
 		return c.obstacle
 	}
 	c.checkedAt = time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout) // a post is delivered even if its sender disconnects
+	timeout := queryTimeout + time.Duration(len(c.rooms))*queryTimeoutPerRoom
+	ctx, cancel := context.WithTimeout(context.Background(), timeout) // a post is delivered even if its sender disconnects
 	defer cancel()
 	visible, err := c.client.All(ctx, client.Request{Do: "rooms"})
 	if err != nil {

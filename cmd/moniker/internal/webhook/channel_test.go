@@ -63,7 +63,7 @@ func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
 			senders.Go(func() { f.postToChannel(`"#general"`, http.StatusBadRequest, "has not answered") })
 		}
 		senders.Wait()
-		if took := time.Since(began); took != queryTimeout {
+		if took := time.Since(began); took != queryTimeout+2*queryTimeoutPerRoom {
 			f.Errorf("the refusals took %v", took)
 		}
 		f.postToChannel(`"#builds"`, http.StatusServiceUnavailable, "The post waits")
