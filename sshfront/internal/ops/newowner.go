@@ -42,7 +42,9 @@ func (a Actor) confirmNickOwner(action string, current lease.Status) error {
 // that nickname, or while a person was typing. The messages decide, because the owner log of a nickname covers only its
 // last few logins.
 func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
-	if !a.Kind.IsPerson() {
+	if a.Kind.IsPerson() {
+		a.Archive = nil // a person's first message to a user must not wait for a search of all their conversations
+	} else {
 		a.Target = Target{} // a program does not look at a screen, so all messages count
 	}
 	var changedUnseen, knowsEarlierOwner bool

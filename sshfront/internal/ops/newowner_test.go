@@ -1,9 +1,11 @@
 package ops
 
 import (
+	"context"
 	"testing"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/clientkind"
 )
@@ -69,5 +71,25 @@ func TestProgramIsRefusedIfNickHasPassedSinceLastConversation(t *testing.T) {
 				t.Errorf("reading is refused: %v", err)
 			}
 		})
+	}
+}
+
+type countingArchive struct{ queries int }
+
+func (a *countingArchive) Select(context.Context, archival.Query) (archival.Page, error) {
+	a.queries++
+	return archival.Page{}, context.DeadlineExceeded
+}
+
+func TestFirstDirectMessageOfPersonDoesNotWaitForArchive(t *testing.T) {
+	w := newTestCluster(t)
+	w.mustApply(testIncarnation, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+	for range 30 {
+		w.post("alice", "carol", "hi")
+	}
+	a, archive := w.beginLine("#lobby"), new(countingArchive)
+	a.Archive = archive
+	if _, err := a.ResolveRecipient("bob"); err != nil || archive.queries > 0 {
+		t.Errorf("got %v after %d queries", err, archive.queries)
 	}
 }

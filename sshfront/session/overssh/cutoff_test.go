@@ -442,7 +442,6 @@ func TestInputQueuedAfterPlaceSwitchIsNotRestoredInOldPlace(t *testing.T) {
 		m.HealPartition(alice)
 		alice.WaitForText("What you typed for another room or DM was not sent.")
 		alice.WaitForText("#lobby alice> one")
-		time.Sleep(time.Second) // This client may be a script, which must pause.
 		alice.Type("\r")
 		alice.WaitForText("alice  one")
 		alice.Type("\x1b[A\x1b[A")
