@@ -58,7 +58,7 @@ func (s *teamScenario) setUpTeam() {
 	s.alice = s.login("alice-laptop", "n1")
 	s.alice.sendLine(s.documentedCommand("/private #team"))
 	s.alice.sendLine(s.documentedCommand("/invite bob carol dave erin"))
-	s.alice.waitFor("erin is invited to #team", waitTimeout)
+	s.alice.waitFor("Invited to #team: bob, carol, dave and erin.", waitTimeout)
 	s.bob = s.login("bob-laptop", "n2")
 	s.bob.sendLine("/join #team")
 	s.bob.sendLine("our plan")
