@@ -13,12 +13,9 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// The query for the rooms may have to wait for an election. In a storm it also waits behind one message for each room,
-// and the default rate limit lets one pass a second.
-const (
-	queryTimeout        = 5 * time.Second
-	queryTimeoutPerRoom = time.Second
-)
+// queryTimeout limits the query for the rooms. It must outlast the move from a hung node to another, and a storm, in
+// which the query waits behind one message for each room. A post that times out is lost.
+const queryTimeout = 20 * time.Second
 
 var (
 	errUserChannel = errors.New("the channel names a user, and this webhook posts only in rooms")
@@ -75,8 +72,7 @@ func (c *roomChooser) checkOthersAreOpen() error {
 		return c.obstacle
 	}
 	c.checkedAt = time.Now()
-	timeout := queryTimeout + time.Duration(len(c.rooms))*queryTimeoutPerRoom
-	ctx, cancel := context.WithTimeout(context.Background(), timeout) // a post is delivered even if its sender disconnects
+	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout) // a post is delivered even if its sender disconnects
 	defer cancel()
 	visible, err := c.client.All(ctx, client.Request{Do: "rooms"})
 	if err != nil {

@@ -55,6 +55,19 @@ func TestUnknownChannelIsRefusedWhileAnotherRoomMayBePrivate(t *testing.T) {
 	})
 }
 
+func TestUnknownChannelOutlastsFailoverFromHungNode(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		end := f.startOutage()
+		var sender sync.WaitGroup
+		sender.Go(func() { f.postToChannel(`"#general"`, http.StatusOK, "ok") })
+		time.Sleep(15 * time.Second)
+		end()
+		sender.Wait()
+		synctest.Wait()
+		f.wantSent("#ops a")
+	})
+}
+
 func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		end, began := f.startOutage(), time.Now()
@@ -63,7 +76,7 @@ func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
 			senders.Go(func() { f.postToChannel(`"#general"`, http.StatusBadRequest, "has not answered") })
 		}
 		senders.Wait()
-		if took := time.Since(began); took != queryTimeout+2*queryTimeoutPerRoom {
+		if took := time.Since(began); took != queryTimeout {
 			f.Errorf("the refusals took %v", took)
 		}
 		f.postToChannel(`"#builds"`, http.StatusServiceUnavailable, "The post waits")
