@@ -10,20 +10,25 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
 	"moniker/sshfront/internal/chathistory"
+	"moniker/sshfront/lang"
 )
 
 // CheckNickOwner returns an error if a direct message may be meant for an earlier owner of a nickname. A person confirms
 // the new owner by repeating the action, which the first parameter identifies. A program is refused each time, because
 // it would repeat the action without reading the question.
 func (a Actor) CheckNickOwner(action string, current lease.Status) error {
-	switch {
-	case a.Kind.IsPerson():
+	if a.Kind.IsPerson() {
 		return a.confirmNickOwner(action, current)
-	case a.mayMeanEarlierOwner(current):
-		return newRefusal(fsm.NotTheirs, "Not sent, because the nickname %s has passed to another user, with the key %s. "+
-			"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
 	}
-	return nil
+	if !a.mayMeanEarlierOwner(current) {
+		return nil
+	}
+	reason := lang.New("Not sent, because the nickname %s has passed to another user, with the key %s. "+
+		"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
+	if !fsm.Query(a.View, func(st *fsm.State) bool { return HasRegisteredNick(st, a.Who) }) {
+		reason = lang.New("%s To get that DM while you are offline: echo /register | ssh -T HOST", reason)
+	}
+	return &Refusal{Code: fsm.NotTheirs, Phrase: reason}
 }
 
 // confirmNickOwner asks for confirmation if the actor may mean an earlier owner of a nickname.

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"moniker/fsm"
@@ -71,6 +72,19 @@ func TestProgramIsRefusedIfNickHasPassedSinceLastConversation(t *testing.T) {
 				t.Errorf("reading is refused: %v", err)
 			}
 		})
+	}
+}
+
+func TestRefusedProgramLearnsHowNewOwnerCanReachIt(t *testing.T) {
+	w := newTestCluster(t)
+	w.post("alice", "bob", "hi")
+	w.transferNick("bob", "eve")
+	a := w.beginLine("#lobby")
+	a.Kind = clientkind.Command
+	wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "echo /register")
+	w.do("alice", fsm.KeepName{Keep: true}.By)
+	if r := wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "has passed"); strings.Contains(r.Error(), "/register") {
+		t.Errorf("a registered user is told: %v", r)
 	}
 }
 
