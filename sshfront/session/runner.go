@@ -228,6 +228,7 @@ func (r *lineRunner) applyLocalOutcome(l chat.Line, out chat.Outcome) {
 		if l.Says() {
 			r.echoCommand(l.Typed) // Show the user which line was refused.
 			r.screen.ShowUnsent(out.Answer)
+			r.queue.HasDropped = true
 		} else {
 			r.screen.ShowRefusal(out.Answer)
 		}

@@ -29,6 +29,7 @@ func TestScriptWithPtyDeliversItsLines(t *testing.T) {
 		"line feeds":            {"one\n\ntwo", []string{"one", "two"}, 0},
 		"line break":            {"one\ntwo\rthree\n", []string{"one\ntwo"}, 1},
 		"direct message":        {"/msg bob one\rtwo\r", []string{"two"}, 0},
+		"refused message":       {"/msg nobody one\ntwo\n", []string{"two"}, 1},
 		"more than a queue":     {strings.Repeat("x\n", 45), slices.Repeat([]string{"x"}, 45), 0},
 		"refused switch":        {"/join #a,#b\n" + strings.Repeat("x\n", 45) + "/quit\n", nil, 1},
 		"switch after all":      {"/join #a,#b\nheld\n/join #dev\n", nil, 1},
