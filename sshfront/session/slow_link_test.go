@@ -147,6 +147,19 @@ func TestPastedDirectMessageStaysPrivateIfItsLaterLinesAreDelayed(t *testing.T) 
 	})
 }
 
+// On a busy machine, a script's answer to the first prompt can arrive well before the receipt.
+func TestAnswerToFirstPromptMayOvertakeItsReceipt(t *testing.T) {
+	withSlowLink(t, 0, func(r *testEnv, _ *client) {
+		script := connectCarol(r, 200*time.Millisecond, nil)
+		defer script.hangUp()
+		for !strings.Contains(script.out.String(), "carol> ") {
+			time.Sleep(time.Millisecond)
+		}
+		script.typeAndWait("done\r", settleTime)
+		r.checkPosted(t, script, "#ops", "news|done")
+	})
+}
+
 func TestLineTypedDuringSlowLoginIsHeldBack(t *testing.T) {
 	for _, roundTrip := range []time.Duration{slowRTT, verySlowRTT} {
 		withSlowLink(t, 0, func(r *testEnv, _ *client) {

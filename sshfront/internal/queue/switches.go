@@ -66,7 +66,12 @@ func (q *Queue) arrive(number int, named bool) {
 
 // LoggedIn records that the login has led to the current place. expected is false if lines that were typed ahead may
 // be for another place.
-func (q *Queue) LoggedIn(expected bool) { q.arrive(loginSwitch, expected) }
+func (q *Queue) LoggedIn(expected bool) {
+	if !expected {
+		q.sight.ofLogin = q.sight.requests + 1
+	}
+	q.arrive(loginSwitch, expected)
+}
 
 // Switched records that the running line has led to the current place. named is false if the user could not predict
 // the place.
