@@ -370,6 +370,7 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."), false)
 	case p.message:
 		r.screen.ShowUnsent(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
+		r.queue.HasDropped = true
 	default:
 		r.screen.ShowRefusal(p.ExplainRefusal(u.Refused(a)))
 		r.places.handleFailedCommand(p.line)

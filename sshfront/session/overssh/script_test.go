@@ -7,7 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // startScript logs alice in with a pty that has neither size nor modes, and sends input ahead of the prompt.
@@ -48,6 +51,17 @@ func TestScriptWithPtyDeliversItsLines(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestScriptFailsIfClusterRefusesItsDirectMessage(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		o.MustApply(o.N1.Inc, fsm.Ban{What: ban.Mute, Subject: string(testkey.ID("alice"))})
+		script := startScript(o, "/msg bob one\r")
+		o.H1.Must(script.In.Close())
+		if status := script.WaitExit(); status != 1 {
+			o.T.Errorf("exit status %d after\n%s", status, script.Out.String())
+		}
+	})
 }
 
 func TestEmptyRowsOfScriptConfirmNothing(t *testing.T) {
