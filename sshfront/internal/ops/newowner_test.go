@@ -81,7 +81,7 @@ func TestRefusedProgramLearnsHowNewOwnerCanReachIt(t *testing.T) {
 	w.transferNick("bob", "eve")
 	a := w.beginLine("#lobby")
 	a.Kind = clientkind.Command
-	wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "echo /register")
+	wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "echo /register | ssh -T alice@HOST")
 	w.do("alice", fsm.KeepName{Keep: true}.By)
 	if r := wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "has passed"); strings.Contains(r.Error(), "/register") {
 		t.Errorf("a registered user is told: %v", r)
