@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// queryTimeout limits the query for the rooms. It must outlast the move from a hung node to another, and a storm, in
-// which the query waits behind one message for each room. A post that times out is lost.
+// queryTimeout limits the query for the rooms, and a post that reaches it is lost. It outlasts the move from a hung node
+// to another, and a storm in up to 15 rooms, each of which has one message ahead of the query.
 const queryTimeout = 20 * time.Second
 
 var (
@@ -31,6 +31,9 @@ type roomChooser struct {
 	rooms  []string
 	others []string // the rooms apart from the first
 
+	running context.Context // ends when the webhook stops
+	stop    context.CancelFunc
+
 	turn      chan struct{} // admits one post at a time, in arrival order, to the fields below
 	checkedAt time.Time     // the last check of the other rooms answers the posts that arrived before this time
 	obstacle  error         // the result of that check
@@ -38,7 +41,8 @@ type roomChooser struct {
 
 func newRoomChooser(c Client, rooms []string) *roomChooser {
 	others := slices.DeleteFunc(slices.Clone(rooms), func(room string) bool { return room == rooms[0] })
-	return &roomChooser{client: c, rooms: rooms, others: others, turn: make(chan struct{}, 1)}
+	running, stop := context.WithCancel(context.Background())
+	return &roomChooser{client: c, rooms: rooms, others: others, running: running, stop: stop, turn: make(chan struct{}, 1)}
 }
 
 // choose returns the room for a channel. An unknown channel means the first room, because many tools send a built-in
@@ -72,9 +76,13 @@ func (c *roomChooser) checkOthersAreOpen() error {
 		return c.obstacle
 	}
 	c.checkedAt = time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout) // a post is delivered even if its sender disconnects
+	ctx, cancel := context.WithTimeout(c.running, queryTimeout) // a post is delivered even if its sender disconnects
 	defer cancel()
 	visible, err := c.client.All(ctx, client.Request{Do: "rooms"})
+	if err != nil && c.running.Err() != nil {
+		c.obstacle = errStopped
+		return c.obstacle
+	}
 	if err != nil {
 		c.checkedAt = time.Now() // otherwise each waiting post would wait for another timeout
 		c.obstacle = errors.New("the cluster has not answered whether one of them is private")

@@ -68,6 +68,18 @@ func TestUnknownChannelOutlastsFailoverFromHungNode(t *testing.T) {
 	})
 }
 
+func TestStopAsksSenderOfUndecidedPostToRetry(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.startOutage()
+		var sender sync.WaitGroup
+		sender.Go(func() { f.postToChannel(`"#general"`, http.StatusServiceUnavailable, "The webhook stops") })
+		synctest.Wait()
+		f.stop()
+		sender.Wait()
+		f.wantLogged(1, "is refused with 503")
+	})
+}
+
 func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		end, began := f.startOutage(), time.Now()

@@ -63,7 +63,7 @@ func extractWithEscapes(body []byte, contentType string, escapes *regexp.Regexp)
 		if !isPayload {
 			continue
 		}
-		if !strings.HasPrefix(value, "{") || !strings.Contains(value, `"`) { // raw JSON is not URL-encoded, so its + and % are text
+		if !strings.HasPrefix(strings.TrimSpace(value), "{") || !strings.Contains(value, `"`) { // raw JSON is not URL-encoded, so its + and % are text
 			value, _ = url.QueryUnescape(value)
 		}
 		p, err = newPayload(decodeAndTrim([]byte(value)), escapes)

@@ -63,6 +63,7 @@ func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 		"UTF-16":                          {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
 		"damaged UTF-16":                  {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a`, ""), "\x00") + "\x00\x00\xd8b\x00\"\x00}\x00", "a\ufffdb" + invalidBytesNote},
 		"unencoded form with more fields": {`a=b&payload={"text":"date +%F %2F"}&c=d`, "date +%F %2F"},
+		"blank before raw JSON":           {`a=b&payload= {"text":"1+1"}`, "1+1"},
 		"form with raw quotes":            {`payload=%7B"text"%3A"disk+full"%7D`, "disk full"},
 		"unencoded form":                  {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
 	} {
