@@ -192,7 +192,7 @@ func checkPrivateAndInviteCommandsCreateTeamRoom(s *fronttest.Fixture) {
 		v = s.TryOpen("team")
 	}
 	invited := "bob.*#team.*carol.*#team.*dave.*#team.*erin.*#team"
-	if s.Interface.Name == "moniker chat" {
+	if s.Interface.Name == "moniker chat" || s.Interface.Name == "terminal" {
 		invited = "Invited to #team: bob, carol, dave and erin"
 	}
 	assertCommandOutput(v, "/invite bob carol, dave erin", invited)
@@ -238,7 +238,7 @@ func TestEachInvitationCountsAgainstRateLimit(t *testing.T) {
 		s.ApplyAdmin(fronttest.TeamCommands("alice", "dave", "erin", "frank")...)
 		v := s.TryOpen("ops")
 		s.LimitRate()
-		assertCommandOutput(v, "/invite dave erin frank", "(frank is invited|erin and frank)")
+		assertCommandOutput(v, "/invite dave erin frank", "Invited to #ops: dave, erin and frank")
 		v.Do(fronttest.CanPost, "hello")
 		s.Wait(fronttest.RateInterval)
 		s.AssertOpsRoomHistory("")
