@@ -41,6 +41,7 @@ func TestSendIsRefusedUntilNewOwnerOfNickWrites(t *testing.T) {
 		f.RunCommand("send @bob first").AssertExited(0, "")
 		passBobToCarol(f)
 		f.RunCommand("send @bob secret").AssertExited(1, nickHasPassed)
+		f.RunCommand("send @bob secret").AssertExited(1, "ssh -T alice@HOST")
 		f.RunCommand("send @carol for carol").AssertExited(0, "")
 		f.RunCommand("send @bob secret").AssertExited(1, nickHasPassed)
 		f.RunCommand("history @bob").AssertExited(0, "for carol")
