@@ -48,9 +48,7 @@ func (a Actor) confirmNickOwner(action string, current lease.Status) error {
 // that nickname, or while a person was typing. The messages decide, because the owner log of a nickname covers only its
 // last few logins.
 func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
-	if a.Kind.IsPerson() {
-		a.Archive = nil // a person's first message to a user must not wait for a search of all their conversations
-	} else {
+	if !a.Kind.IsPerson() {
 		a.Target = Target{} // a program does not look at a screen, so all messages count
 	}
 	var changedUnseen, knowsEarlierOwner bool
@@ -76,7 +74,8 @@ func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
 
 // lastDirectMessageWith returns the newest direct message that the actor has seen and in which the other user had the
 // given nickname. The row is zero if there is none, and complete then reports whether all messages could be searched.
-// It waits for the archive only if no such message is in memory.
+// It waits for the archive only for a program, and only if no such message is in memory. A person's first message to a
+// user must not wait.
 func (a Actor) lastDirectMessageWith(name string) (last archival.Row, complete bool) {
 	q := chathistory.Query{Conversations: true, Match: func(r *archival.Row) bool {
 		theirs := r.Nick
@@ -88,8 +87,8 @@ func (a Actor) lastDirectMessageWith(name string) (last archival.Row, complete b
 	reader := a.readerWithIgnored()
 	recent := reader
 	recent.Archive = nil
-	if row, found := recent.First(q); found {
-		return row, true
+	if row, found := recent.First(q); found || a.Kind.IsPerson() {
+		return row, found
 	}
 	cursor := reader.Open(q)
 	rows, missing := cursor.Next(chathistory.Budget{Rows: 1})

@@ -84,7 +84,7 @@ func TestRefusedProgramLearnsHowNewOwnerCanReachIt(t *testing.T) {
 	wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "echo /register | ssh -T alice@HOST")
 	w.do("alice", fsm.KeepName{Keep: true}.By)
 	if r := wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "has passed"); strings.Contains(r.Error(), "/register") {
-		t.Errorf("a registered user is told: %v", r)
+		t.Errorf("the refusal of a registered user is: %v", r)
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 
 const messagesPerSeed = 12
 
-// output is what a client has received since the previous call of next.
+// output holds the text that a client has received, and how much of it next has returned.
 type output struct {
 	tape *fake.Tape
 	read int
