@@ -5,15 +5,19 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/fsm/turn"
 )
 
 // A message can alert a whole room in two ways. An @here mentions the members who are connected, and a call mentions
 // every member. Calls of people, calls of bots and @here have separate intervals, so that neither a storm of alerts
 // nor an @here can block a person's call.
+//
+// A direct message can be a call too. It alerts only its recipient, so it has no interval and changes no room.
 
 const (
-	callLevel    = 6
-	callInterval = id.Minute // between two calls of people in a room
+	callLevel       = 6
+	directCallLevel = 7
+	callInterval    = id.Minute // between two calls of people in a room
 )
 
 // MayAlert checks whether an @here from a user would currently alert a room. The answer's code is OK, NeedsLevel,
@@ -42,6 +46,20 @@ func (s *State) MayCall(name string, who id.Identity) Answer {
 	return s.checkAlert(name, who, r.Called.ByPerson, callInterval)
 }
 
+// MayCallUser checks whether a direct message can currently be a call. The answer's code is OK, NeedsLevel, NotAllowed
+// (the "here" setting is off) or NotOperator (the allowlist is off, so the caller could be a stranger).
+func (s *State) MayCallUser() Answer {
+	switch {
+	case s.meta.level < directCallLevel:
+		return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: directCallLevel}}
+	case s.setting.Get(setting.Here) == 0:
+		return refuse(NotAllowed)
+	case s.setting.Get(setting.Allowlist) == 0:
+		return refuse(NotOperator)
+	}
+	return Answer{Code: OK}
+}
+
 // checkAlert applies the rules that calls and @here share. last is the time of the previous alert, or zero.
 func (s *State) checkAlert(name string, who id.Identity, last id.Time, interval id.Duration) Answer {
 	members := s.setting.Get(setting.HereMembers)
@@ -63,9 +81,19 @@ func (s *State) limitsAlertsBySize() bool {
 	return s.meta.level < closedLevel || s.setting.Get(setting.Allowlist) == 0 || s.setting.IsSet(setting.HereMembers)
 }
 
-// tryCall reports whether a post asks for a call that is allowed. If so, it records the time of the call.
+// tryAlerts sets Call and Here in the event of a post, as far as the post asks for them and they are allowed.
+func (t *tx) tryAlerts(e *turn.Event, c Post) {
+	if c.Room == "" {
+		e.Call = c.Form&Call != 0 && t.MayCallUser().Code == OK
+		return
+	}
+	e.Call = t.tryCall(c, e.Identity)
+	e.Here = e.Call || t.tryAlertForHereMention(c, e.Identity)
+}
+
+// tryCall reports whether a post asks for a call of its room that is allowed. If so, it records the time of the call.
 func (t *tx) tryCall(c Post, who id.Identity) bool {
-	if c.Form&Call == 0 || c.Room == "" || t.MayCall(c.Room, who).Code != OK {
+	if c.Form&Call == 0 || t.MayCall(c.Room, who).Code != OK {
 		return false
 	}
 	_, isBot := t.bots.Get(who)
@@ -76,7 +104,7 @@ func (t *tx) tryCall(c Post, who id.Identity) bool {
 // tryAlertForHereMention reports whether a post contains an @here that is allowed to alert its room. If so, it
 // records the time of the alert.
 func (t *tx) tryAlertForHereMention(c Post, who id.Identity) bool {
-	if c.Form&Here == 0 || c.Room == "" || t.MayAlert(c.Room, who).Code != OK {
+	if c.Form&Here == 0 || t.MayAlert(c.Room, who).Code != OK {
 		return false
 	}
 	t.rooms.SetAlerted(t.Turn, c.Room)

@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 )
 
@@ -52,6 +54,45 @@ func TestCallThatIsNotAllowedCountsAsHere(t *testing.T) {
 	moderator.wantCall(OK, true)
 	st.mustApply(member.s.Incarnation, SetSetting{Name: setting.Here})
 	moderator.wantCall(NotAllowed, false)
+}
+
+func TestDirectMessageIsCallOnlyOnClosedServerFromLevel7(t *testing.T) {
+	for _, c := range []struct {
+		level           uint64
+		allowlist, here int64
+		want            Code
+	}{
+		{6, 1, 1, NeedsLevel},
+		{7, 0, 1, NotOperator},
+		{7, 1, 0, NotAllowed},
+		{7, 1, 1, OK},
+	} {
+		st := newHarnessAtLevel(t, c.level)
+		u := st.addUsersToChessRoom("hana", "ivo")
+		hana, place := u[0], room.Conversation(u[0].who, u[1].who)
+		st.enableAllowlistFor(u...)
+		st.mustApply(hana.s.Incarnation, SetSetting{Name: setting.Allowlist, Value: c.allowlist})
+		st.mustApply(hana.s.Incarnation, SetSetting{Name: setting.Here, Value: c.here})
+		rooms := st.s.Rooms().Rooms()
+
+		hana.mustApply(Post{To: "ivo", Text: "no call", Form: Here})
+		hana.mustApply(Post{To: "ivo", Text: "wake up", Form: Here | Call})
+		again := hana.mustApply(Post{To: "ivo", Text: "a second call needs no interval", Form: Call}).Event
+		hana.mustApply(Amend{Place: place, Of: again, Text: "an edit keeps the flag"})
+		st.reloadFromSnapshot()
+
+		if got := st.s.MayCallUser().Code; got != c.want {
+			t.Errorf("%+v: the verdict is %v", c, got)
+		}
+		for i, m := range st.s.History().Last(place, 3) {
+			if m.Here || m.Call != (i > 0 && c.want == OK) {
+				t.Errorf("%+v: %+v", c, m)
+			}
+		}
+		if after := st.s.Rooms().Rooms(); !reflect.DeepEqual(after, rooms) {
+			t.Errorf("%+v: the rooms were %+v, and are %+v", c, rooms, after)
+		}
+	}
 }
 
 func TestDefaultOfHereMembersDoesNotLimitClosedServerFromLevel7(t *testing.T) {

@@ -40,7 +40,7 @@ const (
 	Markdown Form = 0
 	Verbatim Form = 1 // the text is code or program output and has no markup; requires level 3
 	Here     Form = 2 // the text contains @here, which alerts the room if State.MayAlert allows it; requires level 3
-	Call     Form = 4 // the message calls the room if State.MayCall allows it, and otherwise Here applies; requires level 6
+	Call     Form = 4 // the message is a call if State.MayCall or MayCallUser allows it, and otherwise Here applies; requires level 6
 )
 
 // at returns f without the flags that the given feature level does not support.
@@ -103,8 +103,7 @@ func (c Post) run(t *tx) Answer {
 	if a, ok := t.admitPost(s.Identity, e.Place); !ok {
 		return a
 	}
-	e.Call = t.tryCall(c, s.Identity)
-	e.Here = e.Call || t.tryAlertForHereMention(c, s.Identity)
+	t.tryAlerts(&e, c)
 	t.lease.Touch(t.Turn, s)
 	at := t.appendMessage(e, c.Line)
 	if t.presence.ClearIdle(t.Turn, s.ID) { // posting clears the session's idle status

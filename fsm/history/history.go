@@ -34,7 +34,7 @@ type Message struct {
 
 	Verbatim bool // the text is rendered without markup; requires feature level 3
 	Here     bool // the message alerted the room with @here; requires feature level 3
-	Call     bool // the message mentions every member of the room, and Here is set too; requires feature level 6
+	Call     bool // the message calls its room, and Here is set too; requires feature level 6. From level 7, it can call To instead
 
 	// ReplyTo is the ID of the earlier message, in the same place, to which this message replies. The earlier text is
 	// not copied. Replies require feature level 3.

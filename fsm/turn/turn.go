@@ -160,7 +160,7 @@ type Event struct {
 	Emote    bool // sent with /me
 	Verbatim bool // the text is rendered without markup
 	Here     bool // the message alerted the room with @here
-	Call     bool // the message mentions every member of the room, and Here is set too
+	Call     bool // the message calls its room, and Here is set too, or it is a direct message that calls To
 	Command  bool // in a Detached event, whether the session is known to be an exec command; not hashed
 	At       id.Time
 	Wall     id.Wall

@@ -60,7 +60,7 @@ type Event struct {
 	Text      string      `json:"text,omitempty"`
 	Emote     bool        `json:"emote,omitempty"` // sent with /me
 	Here      bool        `json:"here,omitempty"`  // an @here in the message alerted the room
-	Call      bool        `json:"call,omitempty"`  // the message called every member of the room; Here is set too
+	Call      bool        `json:"call,omitempty"`  // the message called its room, and Here is set too, or it is a direct message that called its recipient
 	Edited    bool        `json:"edited,omitempty"`
 	Deleted   bool        `json:"deleted,omitempty"`
 	Reactions []Reaction  `json:"reactions,omitempty"`
