@@ -102,7 +102,7 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 				botsNode = current
 			}
 			d := clusterDriver{t, current}
-			d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "standup")) // With an allowlist, every member may call.
+			d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "bob", "standup")) // With an allowlist, every member may call.
 			alice := openTerminalSession(t, current, "alice")
 			startBotProgram(t, botProgram, "standup", botsNode)
 			rig.Eventually(t, waitTimeout, "the current node has the bot's offer", func() bool {
@@ -114,8 +114,8 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 				{"/query standup", "DM with standup"},
 				{"/rollcall 0s asked in private", "alice: asked in private"},
 				{"/join #ops", "#ops alice> "},
-				{"@all the bot is not here", "/rollcall shows who has answered."},
-				{"/rollcall", "0 of 0 have answered alice's call"},
+				{"@all the bot is not here", "/rollcall #ops shows who has answered."},
+				{"/rollcall", "0 of 1 have answered alice's call"},
 			} {
 				alice.typeText(step[0] + "\r")
 				alice.awaitOutput(step[1])
@@ -123,7 +123,7 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 			d.mustExec("alice", "history lobby").Want(t, 0, "alice: asked in the room")
 			d.mustExec("alice", "history @standup").Want(t, 0, "alice: asked in private")
 			d.mustExec("alice", "send lobby @all the bot is here")
-			d.mustExec("alice", "rollcall lobby").Want(t, 0, "0 of 0 have answered") // This command never yields.
+			d.mustExec("alice", "rollcall lobby").Want(t, 1, "0 of 1 have answered") // This command never yields.
 		})
 	}
 }

@@ -35,7 +35,7 @@ func TestEveryInterfaceCalls(t *testing.T) {
 					f.AssertEqual("relayed text calls", isLastMessageCall(f), false)
 					client.Do(fronttest.CanPost, "<!channel> db2 is down")
 				} else {
-					client.AssertShown("Called 3 members: 2 are connected, and 0 more have push. Neither: dave.")
+					client.AssertShown("Called 3 members. Nothing alerts these, so phone them: dave.")
 				}
 				_, out, _ := fronttest.StartServer(f.T, f.Cluster.N1, nil).Exec("dave", "mentions --json")
 				checkOutput(t, out, `db2 is down"`, `"here":true,"call":true`)
@@ -95,7 +95,7 @@ func TestCallerIsToldAtMost20Names(t *testing.T) {
 		}
 		f.ApplyAsUser("alice", fsm.SetPush{Value: "on", Topic: "unused"}) // the server has no --push
 		_, _, note := fronttest.StartServer(f.T, f.Cluster.N1, nil).Exec("bob", "send ops @all")
-		checkOutput(t, note, "Called 23 members", "Neither: alice, usera,", "users and 2 more.")
+		checkOutput(t, note, "Called 23 members", "phone them: alice, usera,", "users and 2 more.")
 	})
 }
 

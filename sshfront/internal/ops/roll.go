@@ -64,8 +64,7 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 		joinable = append(joinable, a.Place)
 	}
 	r := Roll{Room: a.Place, Call: call}
-	members, outsiders := a.expectedUsers()
-	a.visitCallable(append(members, outsiders...), call.From, func(st *fsm.State, who id.Identity) {
+	a.visitCallable(a.expectedUsers(), call.From, func(st *fsm.State, who id.Identity) {
 		reacted := slices.ContainsFunc(call.Reactions, func(re history.Reaction) bool { return slices.Contains(re.Who, who) })
 		joined := slices.ContainsFunc(joinable, func(name string) bool { return a.hasJoinedAfter(st, name, who, call.ID) })
 		if wrote[who] || reacted || joined {

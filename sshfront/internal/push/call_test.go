@@ -134,16 +134,16 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 			bot.Send(`{"do":"command","room":"#ops","text":"/me needs @all"}`)
 			return bot.WaitForEvent("done").Text
 		}
-		f.AssertEqual("answer", call(), "Called 5 members: 1 is connected, and 2 more have push. Neither: dave, quiet.\n1 of the team is not in #ops.\n"+
-			"Also not alerted: newcomer.\nTo see who has answered: ssh HOST rollcall ops")
+		f.AssertEqual("answer", call(), "Called 5 members. Nothing alerts these, so phone them: dave, newcomer, quiet.\n"+
+			"To see who has answered: ssh HOST rollcall ops")
 		f.expectWithin(time.Minute, "#ops bob: needs @all")
 
 		f.Cluster.AdvanceAndRenew(11 * id.Minute)
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
 		f.ApplyAsUser("bob", fsm.Invite{Room: "#ops", Who: testkey.ID("newcomer")})
 		f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
-		f.AssertEqual("without history", call(), "Called 5 members: 1 is connected, and 0 more have push. Neither: alice, dave, ignoring, quiet.\n"+
-			"Also not alerted: newcomer.\n#ops keeps no messages, so it has no roll call.")
+		f.AssertEqual("without history", call(), "Called 5 members. Nothing alerts these, so phone them: alice, dave, ignoring, newcomer, quiet.\n"+
+			"#ops keeps no messages, so it has no roll call.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)
 		f.expectWithin(time.Minute)
 	})
@@ -159,7 +159,7 @@ func TestLockedOutUserKeepsTopicButIsNotReached(t *testing.T) {
 			bot.Send(`{"do":"command","room":"#ops","text":"` + line + `"}`)
 			return bot.WaitForEvent("done").Text
 		}
-		if answer := run("/me needs @all"); !strings.HasPrefix(answer, "Called 1 member: 1 is connected, and 0 more have push.\n") {
+		if answer := run("/me needs @all"); !strings.HasPrefix(answer, "Called 1 member.\n") {
 			f.Errorf("the call gets %q", answer)
 		}
 		if roll := run("/rollcall"); !strings.HasSuffix(roll, "Missing: carol.") {
@@ -199,8 +199,8 @@ func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
 		f.ApplyAsUser("mentions", fsm.SetNotify{Room: "#ops", Level: profile.NotifyMentions})
 		f.ApplyAsUser("ignoring", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
 		_, _, note := f.server.Exec("bob", "send ops @all")
-		f.AssertEqual("answer", note, "moniker: Called 8 members: 7 are connected, and 1 more has push.\n"+
-			"moniker: Also not alerted: away, idle, silenced.\nmoniker: To see who has answered: ssh HOST rollcall ops\n")
+		f.AssertEqual("answer", note, "moniker: Called 8 members. Nothing alerts these, so phone them: away, idle, silenced.\n"+
+			"moniker: To see who has answered: ssh HOST rollcall ops\n")
 	})
 }
 

@@ -54,7 +54,7 @@ func TestIRCNoticeKeepsItsMessageTypeOnDelivery(t *testing.T) {
 	alice.sendAndExpect(multilineBatch("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"),
 		":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
 	alice.sendAndExpect("MONIKER @bob history 1", "NOTICE alice :... <alice> ```", "...x", "...```", "...:    (notice)", "...older...")
-	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "Called 1 member: 1 is connected")
+	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "Called 1 member.")
 }
 
 func TestMessageRefusalsIncludeReason(t *testing.T) {

@@ -30,7 +30,7 @@ func countRolls(c *fronttest.Client) int {
 func TestTerminalPrintsRollOnceWhenAllHaveAnswered(t *testing.T) {
 	for _, name := range []string{"terminal", "moniker chat"} {
 		withOwnCall(t, name, func(f *fronttest.Fixture, alice *fronttest.Client) {
-			alice.AssertShown("/rollcall shows who has answered")
+			alice.AssertShown("/rollcall #ops shows who has answered")
 			f.Post("bob", "ops", "coming")
 			f.Wait(30 * time.Second)
 			f.AssertEqual("rolls before the last answer", countRolls(alice), 0)
