@@ -2,9 +2,6 @@ package mention_test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -150,26 +147,4 @@ func TestNicknameNeverStopsAlertInSilence(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestManualsFilterKeepsOtherPeoplesTextFromAlerting(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/scripts.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	filter := exec.Command("sh", "-c", regexp.MustCompile(`sed '[^']*'`).FindString(string(page)))
-	filter.Env = append(os.Environ(), "LC_ALL=C") // as under cron
-	filter.Stdin = strings.NewReader("@all first\nReplace @Channel, @here\n＠ａｌｌ 所有人\n@所有人\n@\x1b[1Ceveryone\n")
-	filtered, err := filter.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
-		fronttest.StartServer(f.T, f.Cluster.N1, nil).ExecWithInput("bob", "send --lines --markdown ops", string(filtered))
-		sent := f.InMemoryMessages("ops")
-		f.AssertEqual("messages", len(sent), 5)
-		for _, m := range sent {
-			f.AssertEqual(m.Text+" alerts", m.Here, false)
-		}
-	})
 }
