@@ -1,4 +1,5 @@
-// Package reconnect decides in which order a client tries the nodes after it has lost its connection.
+// Package reconnect finds a node for a client. All clients follow one rule: a node that does not answer never keeps a
+// client from trying the others.
 package reconnect
 
 import (
