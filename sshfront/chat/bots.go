@@ -123,29 +123,31 @@ func (b botCommand) invoke(c Call, typed, args string) Outcome {
 // qualifiedName returns the command's name in the form NAME@BOT.
 func (b botCommand) qualifiedName() string { return b.Name + "@" + b.nick }
 
+// nameToType returns the command's name, with an @BOT suffix if invoking it requires one.
+func (b botCommand) nameToType() string {
+	if _, near := words.CorrectTypo(b.Name, runnableCommandNames()); near {
+		return b.qualifiedName()
+	}
+	return b.Name
+}
+
 // helpEntry returns a Command that describes the bot command in /help.
 func (b botCommand) helpEntry(c Call) Command {
 	help := b.Help
 	if help != "" {
 		help += ". "
 	}
-	return Command{Name: b.Name, Usage: b.Usage, Help: strings.ReplaceAll(help, "{", "(") + c.Lang.Text("A command of the bot %s", b.nick)}
+	return Command{Name: b.nameToType(), Usage: b.Usage, Help: strings.ReplaceAll(help, "{", "(") + c.Lang.Text("A command of the bot %s", b.nick)}
 }
 
 // completeBotCommand returns the bot commands that start with word. Each result has a leading slash, and an @BOT
 // suffix if invoking it requires one.
 func completeBotCommand(c Call, word string) (found []string) {
 	prefix := strings.ToLower(strings.TrimPrefix(word, "/"))
-	working := runnableCommandNames()
 	for _, o := range slices.CompactFunc(listBotCommands(c), func(a, b botCommand) bool { return a.Name == b.Name }) {
-		if !strings.HasPrefix(o.Name, prefix) || OfferRefusal(o.Name) != "" {
-			continue
+		if strings.HasPrefix(o.Name, prefix) && OfferRefusal(o.Name) == "" {
+			found = append(found, "/"+o.nameToType())
 		}
-		name := o.Name
-		if _, near := words.CorrectTypo(name, working); near {
-			name = o.qualifiedName()
-		}
-		found = append(found, "/"+name)
 	}
 	return found
 }

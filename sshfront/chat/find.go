@@ -59,7 +59,7 @@ func infoCommands() []Command {
 				case word[0] == '/':
 					found = append(found, completeBotCommand(c, word)...)
 				default:
-					found = append(found, filterByPrefix([]string{"call", "keys", "push"}, word)...)
+					found = append(found, filterByPrefix([]string{"keys", "push"}, word)...)
 				}
 				return found
 			},

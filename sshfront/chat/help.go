@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -36,17 +37,26 @@ func runHelp(c Call) Outcome {
 	if strings.EqualFold(name, "keys") {
 		return answer(keyBindingsHelp(c))
 	}
-	if cmd, ok := findCommand(name); ok && !isTakenByBot(c, cmd) {
-		return answer(commandHelp(c, cmd))
-	}
-	if o, ok := findBotCommand(c, name); ok {
-		return answer(commandHelp(c, o.helpEntry(c)))
-	}
-	if text := explainSubject(c, name); text != "" {
-		return answer(text)
+	if all := helpEntriesFor(c, name); len(all) > 0 {
+		return answer(strings.Join(all, "\n"))
 	}
 	text, _ := unknownCommandText(c, name)
 	return refuse(text)
+}
+
+// helpEntriesFor returns the help on each meaning of a name: a built-in command, a subject, and a bot's command.
+func helpEntriesFor(c Call, name string) (all []string) {
+	subject, commandName := explainSubject(c, name)
+	if cmd, ok := findCommand(cmp.Or(commandName, name)); ok && !isTakenByBot(c, cmd) {
+		all = append(all, commandHelp(c, cmd))
+	}
+	if subject != "" {
+		all = append(all, subject)
+	}
+	if o, ok := findBotCommand(c, name); ok {
+		all = append(all, commandHelp(c, o.helpEntry(c)))
+	}
+	return all
 }
 
 // keyBindingsHelp returns the list of the line editor's key bindings.

@@ -7,23 +7,24 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// explainSubject returns the help on a subject that is no command, or "" if name is not such a subject.
-func explainSubject(c Call, name string) string {
+// explainSubject returns the help on a subject, or "" if name is no subject. It also returns the name of the command that
+// belongs to the subject, if there is one.
+func explainSubject(c Call, name string) (text, command string) {
 	name = strings.ToLower(name)
 	word, isSigned := strings.CutPrefix(name, "@")
 	switch {
 	case name == "push", name == "ntfy", name == "推送":
-		return explainPush(c)
+		return explainPush(c), ""
 	case name == "call", name == "calls", name == "all", name == "呼叫", isSigned && ops.AddressesWholeRoom(word):
-		return explainCalls(c)
+		return explainCalls(c), "call"
 	}
-	return ""
+	return "", ""
 }
 
 func explainCalls(c Call) string {
 	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone at once. "+
 		"You are told whom the call cannot reach, and /rollcall shows who has answered.")) + "\n" +
-		c.wrapText(c.Lang.Text("To answer a call, write in its room, or in the room that it names. @here alerts only connected members. See also /help push."))
+		c.wrapText(c.Lang.Text("To answer a call, write in its room, or in the room that it names. @here alerts only connected members. See also /help push"))
 }
 
 func explainPush(c Call) string {

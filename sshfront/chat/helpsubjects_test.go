@@ -12,6 +12,7 @@ func TestHelpExplainsCallsAndPushInBothLanguages(t *testing.T) {
 	w.connect("alice", 1)
 	for want, subjects := range map[string][]string{
 		"/rollcall":    {"call", "CALLS", "all", "@all", "＠all", "@channel", "@here", "@所有人", "呼叫"},
+		"/call ":       {"call", "/call", "calls", "@all", "呼叫"},
 		"/set push on": {"push", "/push", "Push", "ntfy", "推送"},
 	} {
 		for _, subject := range subjects {
@@ -38,10 +39,10 @@ func TestHelpSaysIfPushIsNotSetUp(t *testing.T) {
 	}
 }
 
-func TestHelpOfBotCommandPrecedesSubject(t *testing.T) {
+func TestHelpShowsBotCommandBesideBuiltInOfSameName(t *testing.T) {
 	w := newBotCluster(t)
 	w.connectBot("pager", "call")
-	if got := w.run("alice", "/help call").Answer; !strings.HasPrefix(got, "/call TEXT") {
+	if got := w.run("alice", "/help call").Answer; !strings.HasPrefix(got, "/call NAME TEXT") || !strings.Contains(got, "\n/call@pager TEXT") {
 		t.Errorf("/help call: %q", got)
 	}
 }

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -58,17 +59,25 @@ func looksLikeCommandName(word string) bool {
 	return unicode.IsLetter(first) && !strings.Contains(word, "/")
 }
 
-// resemblesDirectMessageCommand reports whether an unknown command name may be an attempt to send a direct message.
+// resemblesDirectMessageCommand reports whether an unknown command name may be an attempt to send a direct message. The
+// text after such a name must not be posted to a room.
 func resemblesDirectMessageCommand(name string) bool {
-	_, near := words.CorrectTypo(name, []string{"msg", "reply", "query"})
-	return near || isDirectMessageSynonym(name)
+	_, isMeant := guessDirectMessageCommand(name)
+	_, nearQuery := words.CorrectTypo(name, []string{"query"})
+	return isMeant || nearQuery || findIRCCommandHint(name).private
 }
 
-// isDirectMessageSynonym reports whether name is a direct message command in other chat programs. Such a command does
-// not exist here, but its text must not be posted to a room.
-func isDirectMessageSynonym(name string) bool {
-	cmd, ok := resolveSynonym(name)
-	return (ok && (cmd == "msg" || cmd == "reply")) || findIRCCommandHint(name).private
+// guessDirectMessageCommand returns the command that sends a direct message, and of which name is a typo or a synonym.
+func guessDirectMessageCommand(name string) (Command, bool) {
+	for _, cmd := range commandTable {
+		if !cmd.sendsDirectMessage() {
+			continue
+		}
+		if _, near := words.CorrectTypo(name, []string{cmd.Name}); near || slices.Contains(cmd.Synonyms, strings.ToLower(name)) {
+			return cmd, true
+		}
+	}
+	return Command{}, false
 }
 
 // splitCommandLine splits the line of a command into the command's name and its arguments.

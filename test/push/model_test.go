@@ -83,7 +83,7 @@ func (mo *model) entryOf(m *mention) entry {
 		m.withdrawn, !m.id.After(u.readTo[m.place]), !m.isDirect() && !u.in[m.place]:
 		return entry{}
 	case u.topic == u.exposed && m.isCall:
-		return entry{u.topic, "Everybody is called to the chat."}
+		return entry{u.topic, "You are called to the chat."}
 	case u.topic == u.exposed:
 		return entry{u.topic, "A message waits for you."}
 	case u.push == "text" && m.isDirect():

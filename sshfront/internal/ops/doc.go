@@ -26,6 +26,7 @@
 //	lists.go       lists users, rooms and bans as records; readers.go decides who is listed as a reader of a room
 //	messages.go    post, edit, delete, react; notes.go reports who will not see a message
 //	alerts.go      finds @here and @all, and says why they had no effect; reach.go says whom a call can reach
+//	directcall.go  says whether a call in a direct message can alert its recipient
 //	roll.go        finds who has answered a call
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room

@@ -80,7 +80,7 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 
 func describeWithoutDetails(l lang.Lang, isCall bool) string {
 	if isCall {
-		return l.Text("Everybody is called to the chat.")
+		return l.Text("You are called to the chat.")
 	}
 	return l.Text("A message waits for you.")
 }

@@ -5,8 +5,9 @@
 //  3. One push covers all messages that are due. A user causes at most one request a minute, whether it succeeds or
 //     not. The interval doubles with each further push, up to 8 minutes, while the user reads nothing.
 //  4. A message is given up 15 minutes after it was posted.
-//  5. A call is due at once, has the highest priority, and goes before other pushes. Rule 3 counts a user's calls
-//     separately, and their interval does not double. A call that ntfy has turned away does not count.
+//  5. A call, of a room or in a direct message, is due at once, has the highest priority, and goes before other pushes.
+//     Rule 3 counts a user's calls separately, and their interval does not double. A call that ntfy has turned away
+//     does not count.
 //
 // Only the leader sends, and only while it has a majority. It stores nothing. A new leader starts from the messages of
 // the last 15 minutes that are in memory, so a failover may repeat a push.

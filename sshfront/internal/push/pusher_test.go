@@ -206,7 +206,7 @@ func TestPushHasNoDetailsFromRemovalOfKeyUntilNewAddress(t *testing.T) {
 		alice, laptop := testkey.ID("alice"), testkey.ID("laptop").First()
 		f.ApplyAdmin(fsm.AssignKey{Who: alice, Key: laptop}, fsm.RevokeKey{Who: alice, Key: laptop})
 		f.call("bob", "#ops", "secret")
-		f.expectWithin(2*time.Minute, "Everybody is called to the chat.\n"+notice, "A message waits for you.\n"+notice)
+		f.expectWithin(2*time.Minute, "You are called to the chat.\n"+notice, "A message waits for you.\n"+notice)
 		f.Open(irc, f.MustDial(), "ops").AssertShown("NOTICE alice :" + notice)
 
 		terminal := f.server.LogIn("alice")

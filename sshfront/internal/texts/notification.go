@@ -21,6 +21,8 @@ func Notification(l lang.Lang, place string, m *history.Message, isOpen, withTex
 		return "[" + m.Nick + "] " + m.Text
 	case withText:
 		return place + " " + m.Nick + ": " + m.Text
+	case m.To != "" && m.Call:
+		return l.Text("%s calls you.", m.Nick)
 	case m.To != "":
 		return l.Text("%s has sent you a direct message.", m.Nick)
 	case m.Call && isOpen:

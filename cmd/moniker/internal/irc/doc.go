@@ -35,8 +35,8 @@
 // # Nicknames and hosts
 //
 // A user's host is the beginning of their key's fingerprint, so it survives a change of nickname. Nicknames in messages
-// are converted back to moniker's spelling. The arguments of MONIKER are not converted, except for @NICK, msg and
-// invite.
+// are converted back to moniker's spelling. The arguments of MONIKER are not converted, except for @NICK, msg,
+// call and invite.
 //
 // After a reconnect, a nickname refers to the owner to whom the user last wrote, or else to the first owner who wrote
 // to the user, or else to the current owner. The bridge finds these owners in the last 50 messages of the 20 newest

@@ -2,6 +2,7 @@ package irc
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"moniker/fsm"
@@ -89,14 +90,29 @@ func (s *session) sendLocalRefusal(l line, refusal *localRefusal) {
 	}
 }
 
-// postMessage validates a message and posts it to the cluster. Multi-line text is treated as code or program output,
-// as when it is pasted into a terminal.
+// postMessage validates a message and posts it to the cluster.
 func (s *session) postMessage(l line, target, body string) {
+	if r, ok := s.prepareMessage(l, target, body); ok {
+		s.submitMessage(l, target, r)
+	}
+}
+
+// callUser posts a direct message that asks for a call.
+func (s *session) callUser(l line, nick, body string) {
+	if r, ok := s.prepareMessage(l, nick, body); ok {
+		r.Call = true
+		s.submitMessage(l, nick, r)
+	}
+}
+
+// prepareMessage returns the request that posts a message, or replies with a refusal. Multi-line text is treated as code
+// or program output, as when it is pasted into a terminal.
+func (s *session) prepareMessage(l line, target, body string) (r client.Request, ok bool) {
 	if refusal := checkMessage(target, body); refusal != nil {
 		s.sendLocalRefusal(l, refusal)
-		return
+		return r, false
 	}
-	r := s.requestForTarget("say", target)
+	r = s.requestForTarget("say", target)
 	r.Text, r.Emote, _ = parseMessageBody(body)
 	if r.To != "" && r.ToOwner != "" { // bind the nickname to the recipient now, because the recipient's rename may arrive before the event for this message
 		s.roster.bindNickToIdentity(r.To, r.ToOwner)
@@ -105,7 +121,7 @@ func (s *session) postMessage(l line, target, body string) {
 	if !r.Verbatim {
 		r.Text = s.roster.translateNicks(r.Text)
 	}
-	s.submitMessage(l, target, r)
+	return r, true
 }
 
 // submitMessage sends the message request r to the cluster and replies to the client. It reports whether the cluster
@@ -144,7 +160,10 @@ func (s *session) submitMessage(l line, target string, r client.Request) (accept
 	if r.Room == "" && l.Command == "NOTICE" { // a NOTICE must not trigger an automatic reply such as an away message
 		return true
 	}
-	if answer.Text != "" && (r.To == "" || !s.showAway(r.To)) {
+	if slices.Contains(answer.Ignored, "call") {
+		answer.Text = "This was sent as a DM and rang nobody, because the node runs an older release."
+	}
+	if answer.Text != "" && (r.To == "" || r.Call || !s.showAway(r.To)) {
 		s.sendNotice(foldName(r.Room), answer.Text)
 	}
 	return true

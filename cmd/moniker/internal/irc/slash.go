@@ -52,6 +52,11 @@ func (s *session) handleMonikerCommand(l line) {
 		s.sendNotice(foldName(place), "Not done. The form is /quote MONIKER [#ROOM|@NICK] COMMAND. To list the commands: /quote MONIKER help")
 	case name == "msg" && rest != "" && !isChannel(first):
 		s.postMessage(l, first, rest)
+	case name == "call" && rest != "" && !isChannel(first):
+		s.callUser(l, first, rest)
+	case name == "call":
+		s.sendNotice(foldName(place), "Not sent, because a call needs a nickname and a text: /quote MONIKER call NICK TEXT. "+
+			"To call a room, write @all in it.")
 	case name == "reply" && args != "" && strings.HasPrefix(place, "@"):
 		s.postMessage(l, place[1:], args)
 	case name == "msg", name == "reply":
