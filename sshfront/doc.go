@@ -60,6 +60,7 @@
 // The line is read later:
 //
 //	internal/push         sends unread mentions to a phone
+//	pushtopic             creates the phone's address, and decides who has push
 //	internal/chathistory  reads messages from memory and the archive
 //	internal/search       finds old messages
 //	export                writes a room or a user as JSON lines

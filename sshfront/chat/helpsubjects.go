@@ -29,7 +29,8 @@ func explainCalls(c Call) string {
 
 func explainPush(c Call) string {
 	text := c.wrapText(c.Lang.Text("Push sends calls to your phone at once, and mentions and DMs if they stay unread. "+
-		"Install the ntfy app, type /set push on, and subscribe to the address that you get. /notify test tries it.")) + "\n" +
+		"Install the ntfy app, open it and allow notifications. Type /set push on, and subscribe to the address that you get. "+
+		"Then lock your phone and type /notify test.")) + "\n" +
 		c.wrapText(c.Lang.Text("/set push shows the address again, /set push text adds the text of messages, and /set push off ends it. See also /help call."))
 	if c.pushURL == "" {
 		text += "\n" + c.wrapText(texts.NoPush(c.Lang, c.Self))

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -159,6 +160,9 @@ func listSettings(c Call) string {
 func settingRow(c Call, d profile.Definition) string {
 	value := userSettingValue(c, d)
 	meaning := describeSettingValue(c, d, value)
+	if d.Name == profile.Push {
+		meaning = cmp.Or(describePushProblem(c), meaning)
+	}
 	if value == "" {
 		value = defaultValue
 	}

@@ -7,15 +7,19 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/push"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/pushtopic"
 )
 
-// showPushQRCode shows the QR code that subscribes a phone to the user's pushes. It shows none for an address that a
-// thief may know.
+// showPushQRCode shows the QR code that subscribes a phone to the user's pushes. It shows none for an address that the
+// user should replace.
 func (b *base) showPushQRCode() {
 	prefs := b.client.Actor().Profile()
-	if b.host.PushURL != "" && prefs.PushTopic != "" && !prefs.PushExposed {
-		b.screen.ShowQRCode(b.screen.Text("On Android, install ntfy and scan this:"), push.AndroidLink(b.host.PushURL, prefs.PushTopic))
+	if b.host.PushURL == "" || pushtopic.StateOf(prefs, b.host.PushURL) != pushtopic.Valid {
+		return
 	}
+	// The app asks for the permission only on its main screen, which the link skips.
+	label := b.screen.Text("On Android, install ntfy, open it and allow notifications, and scan this:")
+	b.screen.ShowQRCode(label, push.AndroidLink(b.host.PushURL, prefs.PushTopic))
 }
 
 // testNotifications implements /notify test. For a person who has turned on push but not desktop notifications, it

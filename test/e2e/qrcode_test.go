@@ -157,7 +157,7 @@ func streamURL(t *testing.T, link string) string {
 func (c pushCluster) findWholeAddress(t *testing.T, text string) (topic string) {
 	t.Helper()
 	topic = findTopic(t, c.ntfy, text)
-	assertMatches(t, text, `(?m)^`+regexp.QuoteMeta(c.ntfy)+`/moniker-[a-z2-7]{26} *$`)
+	assertMatches(t, text, `(?m)^`+regexp.QuoteMeta(c.ntfy)+`/moniker-[a-z2-7_]{26} *$`)
 	return topic
 }
 

@@ -90,6 +90,7 @@ type Config struct {
 	Archive  Archive               // nil if the node has no archive
 	Stored   Archive               // archive that is used to count messages; it stays readable while the disk is full. Defaults to the Archive field.
 	Secret   string                // fingerprint of this node's shared secret, if it has one
+	PushURL  string                // this node's ntfy server; may be empty
 	Backup   func(io.Writer) error // writes a backup of this node's applied state, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; may be nil
 	Logger   hclog.Logger          // logs each command that may have changed something; may be nil

@@ -54,6 +54,7 @@ type fakeCluster struct {
 	newerKeys        *cluster.HostKeys // host keys that FetchHostKeys gets from the other nodes
 	fetchErr         error
 	rotateErr        error
+	pushURL          string
 	events           fakeFeed
 	viewCalls        atomic.Int64
 	age              atomic.Int64 // the time.Duration that Config.Age returns
@@ -267,6 +268,7 @@ func (f *fakeCluster) commands() *Commands { return New(f, f, f.config()) }
 func (f *fakeCluster) config() Config {
 	return Config{
 		Self: "n1", Age: func() time.Duration { return time.Duration(f.age.Load()) }, Feed: &f.events, Archive: f, Stopping: f.stopping,
+		PushURL: f.pushURL,
 		FetchHostKeys: func(context.Context) error {
 			if f.newerKeys != nil {
 				f.hostKeys, f.newerKeys = *f.newerKeys, nil

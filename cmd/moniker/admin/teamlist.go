@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/pubkey"
+	"moniker/sshfront/pushtopic"
 	"moniker/sshfront/render"
 )
 
@@ -30,6 +31,9 @@ type teamMemberJSON struct {
 	LogsInWith []string    `json:"logs_in_with"` // empty if the user is locked out
 	Operator   bool        `json:"operator"`
 	Bot        bool        `json:"bot"`
+
+	hasPush         bool
+	hasForeignTopic bool
 }
 
 // The values of teamMemberJSON.LogsInWith.
@@ -51,7 +55,8 @@ func (c *call) teamListCommand() *cobra.Command {
 
 PUSH shows the user's value of /set push. Only a drill shows whether a
 phone rings. "renew" means that a key was removed, so pushes show no details
-until the user takes a new address. Bots do not count as without push.
+until the user takes a new address. An address for another ntfy server than
+this node's shows as "off". Bots do not count as without push.
 
 A member who logs in only with certificates is locked out if single sign-on
 fails. A new nickname counts as a login.`
@@ -87,12 +92,13 @@ func (c *call) runTeamList(cmd *cobra.Command) error {
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		now = timestamp(s.Clock())
 		for _, name := range s.Lease().Team() {
-			members = append(members, teamMemberToJSON(s, name))
+			members = append(members, teamMemberToJSON(s, name, c.config.PushURL))
 		}
 	})
 	if err != nil {
 		return err
 	}
+	defer c.warnOfUselessPush(members)
 	if !c.json {
 		defer fmt.Fprintln(c.Stdout, summarizeTeam(members))
 	}
@@ -115,7 +121,7 @@ func (c *call) runTeamList(cmd *cobra.Command) error {
 	})
 }
 
-func teamMemberToJSON(s *fsm.State, name lease.Name) teamMemberJSON {
+func teamMemberToJSON(s *fsm.State, name lease.Name, pushURL string) teamMemberJSON {
 	who := name.Owner
 	m := teamMemberJSON{
 		Nick: name.Display, Identity: who, Connected: s.Lease().Present(who), Push: profile.Off, LogsInWith: []string{}, Operator: s.IsOperator(who),
@@ -131,13 +137,34 @@ func teamMemberToJSON(s *fsm.State, name lease.Name) teamMemberJSON {
 		return m
 	}
 	m.LogsInWith = loginMethods(s, who)
-	switch prefs := s.Profiles().Of(who); {
-	case prefs.PushExposed:
-		m.Push = "renew"
-	case prefs.PushTopic != "":
+	prefs := s.Profiles().Of(who)
+	m.hasPush = pushtopic.HasPush(prefs, pushURL)
+	switch pushtopic.StateOf(prefs, pushURL) {
+	case pushtopic.Valid:
 		m.Push = prefs.Get(profile.Push)
+	case pushtopic.Exposed:
+		m.Push = "renew"
+	case pushtopic.Foreign:
+		m.hasForeignTopic = true
 	}
 	return m
+}
+
+// warnOfUselessPush explains why members who have turned push on count as without push.
+func (c *call) warnOfUselessPush(members []teamMemberJSON) {
+	var foreign []string
+	for _, m := range members {
+		if m.hasForeignTopic {
+			foreign = append(foreign, m.Nick)
+		}
+	}
+	switch {
+	case len(foreign) > 0:
+		fmt.Fprintf(c.Stderr, "These have a push address for an ntfy server that %s does not use: %s.\n"+
+			"  Check that all nodes have the same --push. Then each must type /set push on.\n", c.config.Self, strings.Join(foreign, ", "))
+	case c.config.PushURL == "" && slices.ContainsFunc(members, func(m teamMemberJSON) bool { return m.Push != profile.Off }):
+		fmt.Fprintf(c.Stderr, "%s has no --push, so no member gets a push while it is the leader.\n", c.config.Self)
+	}
 }
 
 // loginMethods returns whether the allowlist admits a user with a plain key, with a certificate, or with both.
@@ -169,7 +196,7 @@ func (m teamMemberJSON) formatLastLogin(now timestamp) string {
 func summarizeTeam(members []teamMemberJSON) string {
 	var withoutPush, withoutKey int64
 	for _, m := range members {
-		if m.Push == profile.Off && !m.Bot {
+		if !m.hasPush && !m.Bot {
 			withoutPush++
 		}
 		if !slices.Contains(m.LogsInWith, withKey) {

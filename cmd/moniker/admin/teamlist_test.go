@@ -1,15 +1,18 @@
 package admin
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/pushtopic"
 )
 
 func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 	f := newAuditedCluster(t)
+	f.pushURL = "https://ntfy.example.org"
 	expectExactOutput(t, f.run(0, "team list --json"), 0, "[]\n", "")
 	certified := func(name string) string {
 		return name + ` cert-authority,principals="` + name + `" ` + generateKey("ca").line + "\n"
@@ -46,6 +49,29 @@ func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 		"6 members. Without push: 2. Locked out if single sign-on fails: 2.\n", "")
 	f.runAndExpectOutput("team list --json", `"logs_in_with":[],`,
 		`{"nick":"fay","identity":"`+string(keyFingerprint("fay"))+`","connected":false,"last_login":null,"push":"off","logs_in_with":["key"],"operator":false,"bot":false}]`)
+}
+
+func TestTeamListCountsOnlyPushThatThisNodeCanSend(t *testing.T) {
+	const server = "https://ntfy.example.org"
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann ann", "ben ben", "dan dan")
+	topics := []string{pushtopic.New(server), pushtopic.New("https://ntfy.sh"), "moniker-untagged"}
+	for i, name := range f.State.Lease().Team() {
+		s := id.Session{Incarnation: inc3, Number: uint64(100 + i)}
+		a := f.apply(inc3, fsm.Attach{Session: s, Identity: name.Owner, Nick: name.Nick, For: fsm.ForUser})
+		f.mustApply(inc3, fsm.SetPush{Value: "on", Topic: topics[i]}.By(s, a.Token))
+	}
+	table := func(ben string, withoutPush int) string {
+		return fmt.Sprintf("NAME  LAST LOGIN  PUSH  LOGS IN WITH  OPERATOR\n"+
+			"ann   now         on    key\nben   now         %-6skey\ndan   now         on    key\n"+
+			"3 members. Without push: %d. Locked out if single sign-on fails: 0.\n", ben, withoutPush)
+	}
+	expectExactOutput(t, f.run(0, "team list"), 0, table("on", 3), "n1 has no --push, so no member gets a push while it is the leader.\n")
+
+	f.pushURL = server
+	expectExactOutput(t, f.run(0, "team list"), 0, table("off", 1), "These have a push address for an ntfy server that n1 does not use: ben.\n"+
+		"  Check that all nodes have the same --push. Then each must type /set push on.\n")
+	expectOutputContains(t, f.run(0, "team list --json"), 0, `"push":"off"`)
 }
 
 func TestSyncOfPrintedTeamFileChangesNoMember(t *testing.T) {

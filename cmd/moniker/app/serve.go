@@ -207,7 +207,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().GapTolerantReader(),
-		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.CaughtUp(),
+		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.CaughtUp(), PushURL: p.record.Push,
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Token.Fingerprint(),

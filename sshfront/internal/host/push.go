@@ -8,6 +8,7 @@ import (
 	"moniker/sshfront/internal/push"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/pushtopic"
 )
 
 // newPusher returns the node's pusher, or nil if the node has no ntfy server.
@@ -45,12 +46,12 @@ func PushTest(c *Client, l lang.Lang) func(context.Context) (text string, ok boo
 		switch {
 		case h.pusher == nil:
 			return texts.NoPush(l, h.NodeName), false
-		case prefs.PushTopic == "":
-			return texts.PushRenewal(l, prefs), false
+		case !pushtopic.HasPush(prefs, h.PushURL):
+			return texts.PushRenewal(l, prefs, h.PushURL, h.NodeName), false
 		}
 		if err := h.pusher.Test(ctx, prefs.ID, l); err != nil {
 			return l.Text("No push was sent: %s.", l.Error(err)), false
 		}
-		return l.Text("The ntfy server has accepted a test push. If none arrives, check the address: /set push"), true
+		return l.Text("The ntfy server has accepted a test push. If your locked phone does not ring, allow the app's notifications, and check the address: /set push"), true
 	}
 }

@@ -65,7 +65,7 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 	n.isCall = rows[0].Call
 	l := lang.Choose(prefs.Get(profile.Lang), nil)
 	if prefs.PushExposed {
-		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.PushRenewal(l, prefs)
+		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.PushExposed(l, prefs)
 		return n, true
 	}
 	lines, more := selectLines(rows, func(row archival.Row) string {

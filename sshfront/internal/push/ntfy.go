@@ -31,6 +31,7 @@ const (
 type notification struct {
 	topic, text string
 	isCall      bool
+	isTest      bool // has the priority of a call, so that it tries the same settings of the phone
 }
 
 // ntfyClient publishes to one ntfy server, as https://docs.ntfy.sh/publish/#publish-as-json describes. The topic is in
@@ -120,7 +121,7 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // an escaped < has six bytes, and ntfy reads only 8 KiB of JSON
 	fields := map[string]any{"topic": n.topic, "title": title, "message": n.text}
-	if n.isCall {
+	if n.isCall || n.isTest {
 		fields["priority"] = callPriority
 	}
 	if err := encoder.Encode(fields); err != nil {

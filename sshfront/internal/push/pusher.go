@@ -156,7 +156,8 @@ func (p *Pusher) Test(ctx context.Context, who id.Identity, l lang.Lang) error {
 	if wait := p.admitTest(who, time.Now()); wait > 0 {
 		return lang.New("you can send one test a minute. Try again in %s", lang.Span(render.Left(wait)))
 	}
-	a := p.server.publish(ctx, notification{topic: topic, text: l.Text("Push works. Mentions and direct messages that stay unread arrive here.")})
+	text := l.Text("Push works. Calls ring like this. Mentions and direct messages that stay unread arrive with normal priority.")
+	a := p.server.publish(ctx, notification{topic: topic, text: text, isTest: true})
 	if !a.accepted {
 		return a.explain()
 	}

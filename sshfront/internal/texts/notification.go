@@ -5,6 +5,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/profile"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/pushtopic"
 )
 
 // IsOpenRoom reports whether a place is a room that is not private.
@@ -35,15 +36,24 @@ func Notification(l lang.Lang, place string, m *history.Message, isOpen, withTex
 	return l.Text("%s has mentioned you in a private room.", m.Nick)
 }
 
-// PushRenewal returns the notice for a user whose push topic was revoked or is exposed, or "" for other users.
-func PushRenewal(l lang.Lang, prefs profile.Row) string {
-	switch value, wanted := prefs.Own(profile.Push); {
-	case prefs.PushExposed:
-		return l.Text("Pushes show no details, because a key of yours was removed. For a new address: /set push %s", value)
-	case wanted && prefs.PushTopic == "":
+// PushRenewal returns the notice for a user who needs a new push address, or "" for other users. server is the URL of
+// the node's ntfy server, and may be empty.
+func PushRenewal(l lang.Lang, prefs profile.Row, server, node string) string {
+	value := prefs.Get(profile.Push)
+	switch pushtopic.StateOf(prefs, server) {
+	case pushtopic.Revoked:
 		return l.Text("Push has stopped, because a key of yours was removed or banned. For a new address: /set push %s", value)
+	case pushtopic.Foreign: // The notice names the node, because an operator may have given only that node another server.
+		return l.Text("Your phone may not ring, because your push address is for an ntfy server that %s does not use. For a new address: /set push %s", node, value)
+	case pushtopic.Exposed:
+		return PushExposed(l, prefs)
 	}
 	return ""
+}
+
+// PushExposed returns the notice for a user whose push topic a thief may know.
+func PushExposed(l lang.Lang, prefs profile.Row) string {
+	return l.Text("Pushes show no details, because a key of yours was removed. For a new address: /set push %s", prefs.Get(profile.Push))
 }
 
 // PushOff explains that the user has push off.

@@ -140,7 +140,7 @@ func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, 
 	t.Stop()
 	a := t.loadArrivalInfo(t.Place, kind)
 	t.reader.Seek(a.at)
-	if notice := texts.PushRenewal(t.screen.Prefs.Lang, t.screen.Prefs.Row); notice != "" {
+	if notice := t.pushRenewal(); notice != "" {
 		a.notices = append(a.notices, notice)
 	}
 	if kind == arrivalAfterAbsence && a.motd.Text != "" && a.motd.Wall > left {

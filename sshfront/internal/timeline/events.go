@@ -149,7 +149,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 		t.screen.ShowSystem(t.user.Texts().KeyNotice(e, session), true)
 		return
 	case e.Kind == turn.ProfileChanged && mine && e.Key == string(profile.Push):
-		t.screen.ShowSystem(texts.PushRenewal(t.screen.Prefs.Lang, t.screen.Prefs.Row), true)
+		t.screen.ShowSystem(t.pushRenewal(), true)
 		return
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
 		t.Printed.setTopic(e.Text)

@@ -1,14 +1,16 @@
 package timeline
 
 import (
+	"cmp"
 	"slices"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/profile"
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/pushtopic"
 )
 
 // longAbsence is the absence after which a login offers push again.
@@ -17,9 +19,14 @@ const longAbsence = 7 * id.Day
 // pushOffer is shown at a first login, after a long absence, and with a call. Nothing is stored for it.
 var pushOffer = lang.New("@all calls everybody in a room. To get calls on your phone: /set push on")
 
-// canOfferPush reports whether the user is a team member at a screen, and could turn push on.
+// pushRenewal returns the notice that the user needs a new push address, or "".
+func (t *Timeline) pushRenewal() string {
+	return texts.PushRenewal(t.screen.Prefs.Lang, t.screen.Prefs.Row, t.host.PushURL, t.host.NodeName)
+}
+
+// canOfferPush reports whether the user is a team member at a screen who has no push, and could get it.
 func (t *Timeline) canOfferPush() bool {
-	if t.host.PushURL == "" || !t.screen.Kind.IsTerminal() || t.screen.Prefs.Row.Get(profile.Push) != profile.Off {
+	if t.host.PushURL == "" || !t.screen.Kind.IsTerminal() || pushtopic.HasPush(t.screen.Prefs.Row, t.host.PushURL) {
 		return false
 	}
 	return fsm.Query(t.host.View, func(st *fsm.State) bool {
@@ -28,10 +35,11 @@ func (t *Timeline) canOfferPush() bool {
 	})
 }
 
-// offerPushAfter offers push below a new message that was printed, if it is a call for the user.
+// offerPushAfter offers push below a new message that was printed, if it is a call for the user. A user who has
+// lost push is told why.
 func (t *Timeline) offerPushAfter(p *displayMessage) {
 	if p.Call && p.forUser && t.canOfferPush() {
-		t.screen.ShowResponse(pushOffer.In(t.screen.Prefs.Lang))
+		t.screen.ShowResponse(cmp.Or(t.pushRenewal(), pushOffer.In(t.screen.Prefs.Lang)))
 	}
 }
 

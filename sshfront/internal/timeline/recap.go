@@ -284,7 +284,7 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 		all = append(all, lang.New("Older unread messages of %s have not been searched for mentions yet. They are searched once you are there, and stay unread until then.",
 			formatPlaceList(open)))
 	}
-	if (r.isPushOfferDue || r.hasNewCall()) && t.canOfferPush() {
+	if (r.isPushOfferDue || r.hasNewCall()) && t.canOfferPush() && t.pushRenewal() == "" { // the login has shown the notice
 		all = append(all, pushOffer)
 	}
 	return all

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/internal/fakecluster"
@@ -25,7 +26,7 @@ func (acceptingNtfy) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 func TestPushMatchesGoldenScreens(t *testing.T) {
-	address := regexp.MustCompile(`ntfy.example.org/moniker-(\n?[a-z2-7]){26}`)
+	address := regexp.MustCompile(`ntfy.example.org/moniker-(\n?[a-z2-7_]){26}`)
 	for _, width := range []int{80, 40} {
 		synctest.Test(t, func(t *testing.T) {
 			const height = 100
@@ -56,4 +57,25 @@ func TestPushMatchesGoldenScreens(t *testing.T) {
 			checkGolden(t, fmt.Sprint("push-", width), address.ReplaceAllString(screens, "ntfy.example.org/TOPIC"))
 		})
 	}
+}
+
+func TestChangeOfPushServerMatchesGoldenScreen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const width, height = 80, 100
+		before := startTeamServer(t)
+		enter(logInAsPerson(before, "bob", width, height), "/set push text", "/quit")
+		after := fronttest.StartServer(t, before.Cluster.N2, func(c *sshfront.Config) {
+			c.PushURL, c.PushTransport = "https://push.example.org", acceptingNtfy{}
+		})
+		alice := logInAsPerson(after, "alice", width, height)
+		enter(alice, "@all the database is down")
+		alice.WaitForText("phone them: bob, heidi.")
+
+		bob := logInAsPerson(after, "bob", width, height)
+		enter(bob, "/set colour off", "/set push", "/notify test")
+		before.Cluster.AdvanceAndRenew(id.Hour)
+		enter(alice, "@all it is down again")
+		enter(bob, "/set push text", "/notify test")
+		checkGolden(t, "push-server-change", pushTopic.ReplaceAllString(bob.ScreenWithSize(width, height), "TOPIC")+"\n")
+	})
 }

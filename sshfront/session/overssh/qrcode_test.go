@@ -16,7 +16,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-var pushTopic = regexp.MustCompile(`moniker-[a-z2-7]{26}`)
+var pushTopic = regexp.MustCompile(`moniker-[a-z2-7_]{26}`)
 
 // startTeamServer starts a node with push, whose team has alice, bob and heidi.
 func startTeamServer(t *testing.T) *fronttest.Server {
@@ -61,7 +61,7 @@ func TestPushAddressAndItsQRCodeShareOneScreen(t *testing.T) {
 		screen := alice.ScreenWithSize(80, height)
 		topic := pushTopic.FindString(screen)
 		above, below, _ := strings.Cut(screen, "scan this:\n")
-		if !strings.HasSuffix(above, "keep it secret:\nhttps://ntfy.example.org/"+topic+"\nOn Android, install ntfy and ") {
+		if !strings.HasSuffix(above, "keep it secret:\nhttps://ntfy.example.org/"+topic+"\nOn Android, install ntfy, open it and allow notifications, and ") {
 			t.Fatalf("the screen shows\n%s", screen)
 		}
 		want, err := qr.Encode("ntfy://ntfy.example.org/"+topic, qr.L)
@@ -78,6 +78,16 @@ func TestPushAddressAndItsQRCodeShareOneScreen(t *testing.T) {
 					t.Fatalf("module %d, %d is wrong in\n%s", x, y, screen)
 				}
 			}
+		}
+	})
+}
+
+func TestStepsOfSubscriptionFitUsualWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alice := logInAsPerson(startTeamServer(t), "alice", 80, 24)
+		enter(alice, "/set push on")
+		if screen := alice.ScreenWithSize(80, 24); !strings.Contains(screen, "lock your phone and type /notify test.") {
+			t.Errorf("the screen shows\n%s", screen)
 		}
 	})
 }
