@@ -62,7 +62,7 @@ func timeChatFailover(g *processGroup, config string, listener *clientPool) (flo
 		return 0, err
 	}
 	defer first.Close()
-	t, err := rig.StartInTerminal(exec.Command(self, childArg, "chat", "-F", config, chatUser+"@"+g.clientAddr(2)), 80, 24)
+	t, err := rig.StartInTerminal(exec.Command(self, childArg, "client", "chat", "-F", config, chatUser+"@"+g.clientAddr(2)), 80, 24)
 	if err != nil {
 		return 0, err
 	}
@@ -105,8 +105,8 @@ func writePrivateKey(file, name string) error {
 	return os.WriteFile(file, pem.EncodeToMemory(key), 0o600)
 }
 
-// runChat is the main function of a child process that runs `moniker chat`.
-func runChat(args []string) error {
-	exit := app.Main(context.Background(), append([]string{"chat"}, args...), app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
-	return fmt.Errorf("moniker chat has ended with exit status %d", exit)
+// runClient is the main function of a child process that runs `moniker chat` or `moniker webhook`.
+func runClient(args []string) error {
+	exit := app.Main(context.Background(), args, app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	return fmt.Errorf("moniker %s has ended with exit status %d", args[0], exit)
 }

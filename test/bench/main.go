@@ -10,6 +10,8 @@
 //	                                           use a large archive, and retain it in directory D
 //	go run ./test/bench -only compare -ssh-chat PROGRAM
 //	                                           compare one node and three nodes with ssh-chat
+//	go run ./test/bench -only far -rows silent -client PROGRAM
+//	                                           measure one fault with the clients of another moniker program
 //
 // Every server runs in its own process on loopback, with fsync enabled. The clients run in this process. Absolute
 // results depend on the machine and its load, so compare the ratios. The command enforces no thresholds.
@@ -58,6 +60,17 @@
 //
 // Ten scripts then start "rollcall --wait" together on that follower, and time out after 10 times -seconds. The room has
 // 25 messages a second, and a tenth of -users have a terminal. The baseline is the same traffic before the scripts start.
+//
+// # A distant client
+//
+// The scenario "far" needs Linux. It runs `moniker chat` on a terminal, and then `moniker webhook`, behind proxies that
+// add a round trip of 150 ms, also to TCP's handshake. The nodes advertise the proxies, and have no delay between them.
+// A client is given both followers, and already knows the host key. Each row is one new client, measured once without
+// the fault and once with it. A start ends at the prompt, or when the webhook serves. A post ends when a user on the
+// leader has it on the screen, and the webhook has answered 200. The scenario fails if a line is lost or repeated.
+//
+// A silent or frozen node has received SIGSTOP. A host that drops packets is a socket with a full accept queue. A pause
+// holds the data of all proxies, and delivers it at its end, whereas real TCP would wait for its next retransmission.
 //
 // # Comparison with ssh-chat
 //
@@ -114,6 +127,7 @@
 //	loginburst.go  more simultaneous logins than the limits allow
 //	unread.go      users who return to many unread messages
 //	chat.go        moniker chat when its node is killed
+//	far.go         a distant chat and webhook (far_clients.go, far_network.go) while a node or the network fails
 //	size.go        logins and messages with a large state (state.go), also during snapshots and a backup
 //	reads.go       tab completion and state lock contention with a large state
 //	scale.go       the same users on 3, 5 and 9 nodes, and an idle server
@@ -150,6 +164,10 @@ type bench struct {
 	profileDir string   // directory for CPU profiles; "" disables profiling
 	sshChat    string   // the ssh-chat program for "compare"
 	only       []string // names of the selected scenarios
+
+	clientProgram string // the moniker program whose clients "far" runs; "" for those of this program
+	farRows       string // "far" measures only the rows that contain this text
+
 	report
 }
 
@@ -168,7 +186,7 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
-		{"call", measureCalls}, {"rollcall", measureRollCalls},
+		{"call", measureCalls}, {"rollcall", measureRollCalls}, {"far", measureFarClients},
 		{"compare", measureComparison},
 	}
 }
@@ -202,6 +220,8 @@ func run(args []string, out io.Writer) error {
 	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")
 	flags.StringVar(&b.sshChat, "ssh-chat", "", "the ssh-chat `program` that the part compare runs")
+	flags.StringVar(&b.clientProgram, "client", "", "another moniker `program`, whose chat and webhook the part far runs")
+	flags.StringVar(&b.farRows, "rows", "", "measure only the rows of the part far that contain this `text`")
 	_ = flags.Parse(args) // Parse exits on error
 	if *front > 0 {
 		*only, b.users = "front", max(*front, minUsers)

@@ -29,6 +29,7 @@ type processGroup struct {
 	ports      [maxNodes]int // first port of the range reserved for each node
 	profileDir string
 	nodes      []*process
+	advertised []string // the SSH address that each node reports to clients; nil for the address on which it listens
 
 	authority []byte // PEM-encoded CA; set only for nodes without SSH
 }
@@ -200,8 +201,8 @@ func runChild(role string, args []string) error {
 		return runRaft(args[0], args[1], args[2:])
 	case "moniker":
 		return runMoniker(args)
-	case "chat":
-		return runChat(args)
+	case "client":
+		return runClient(args)
 	case "others":
 		return runBystanderClients(args[0], args[1:])
 	case "sqlite":

@@ -55,6 +55,9 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 				return err
 			}
 		}
+		if g.advertised != nil {
+			args = append(args, "--advertise-ssh", g.advertised[i])
+		}
 		if i == 0 {
 			args = append(args, "--metrics", g.metricsAddr())
 		}
