@@ -68,7 +68,7 @@
 // A node fails on the way:
 //
 //	resume                moves the terminal of moniker chat to another node
-//	internal/reconnect    orders the nodes that a client tries
+//	reconnect             finds a node that answers, for every client
 //
 // # Packages for other programs
 //

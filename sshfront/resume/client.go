@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/internal/reconnect"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
+	"moniker/sshfront/reconnect"
 )
 
 const (

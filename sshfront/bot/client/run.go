@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"moniker/sshfront/internal/reconnect"
+	"moniker/sshfront/reconnect"
 )
 
 const (
