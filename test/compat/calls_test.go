@@ -532,6 +532,7 @@ func (c *callRecorder) recordClusterCalls() {
 	c.callSSHAdmin("setting list", "")
 	c.callLocalAdmin("upgrade", "")
 	c.callSSHAdmin("upgrade", "")
+	c.callLocalAdmin("card", "--json")
 	c.callLocalAdmin("hostkey show", "--json")
 	c.callLocalAdmin("hostkey rotate", "--json")
 	c.callLocalAdmin("hostkey pending", "--json")

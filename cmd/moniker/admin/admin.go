@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -94,6 +95,7 @@ type Config struct {
 	Backup   func(io.Writer) error // writes a backup of this node's applied state, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; may be nil
 	Logger   hclog.Logger          // logs each command that may have changed something; may be nil
+	Resolver Resolver              // resolves the nodes' names for `card`; defaults to net.DefaultResolver
 
 	// Ready is closed when the node first catches up after starting. Until then the node's state may lack all entries
 	// after its last snapshot, and Age is meaningless. A nil channel means that the node has caught up.
@@ -145,6 +147,9 @@ func New(node Node, clusterAPI Cluster, config Config) *Commands {
 	}
 	if config.Logger == nil {
 		config.Logger = hclog.NewNullLogger()
+	}
+	if config.Resolver == nil {
+		config.Resolver = net.DefaultResolver
 	}
 	if config.Archive == nil {
 		config.Archive = noArchive{}
@@ -218,7 +223,7 @@ func (c *call) rootCommand() *cobra.Command {
 	root.Example = `  moniker admin status              # on a node's machine
   moniker admin nick list --json    # for a script
   ssh -p 2222 chat1 admin status    # from anywhere, with an operator's key`
-	cli.AddSection(root, "Common commands", c.statusCommand(), c.nickCommand(), c.teamCommand(), c.settingCommand(), c.backupCommand())
+	cli.AddSection(root, "Common commands", c.statusCommand(), c.nickCommand(), c.teamCommand(), c.cardCommand(), c.settingCommand(), c.backupCommand())
 	cli.AddSection(root, "User commands", c.sessionCommand(), c.banCommand(), c.muteCommand(), c.keyCommand(), c.operatorCommand(),
 		c.allowCommand(), c.botCommand(), c.watchCommand())
 	cli.AddSection(root, "Room commands", c.roomCommand(), c.messageCommand(), c.motdCommand())

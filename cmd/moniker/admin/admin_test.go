@@ -100,7 +100,7 @@ func TestEveryCommandNeedsAnOperator(t *testing.T) {
 
 func TestUsageErrorMessages(t *testing.T) {
 	f := newEmptyCluster(t)
-	const all = "  Commands: allow, archive, audit, backup, ban, bot, ca, hostkey, key, message, motd, mute, nick, node, operator, person, room, session, setting, status, team, token, upgrade, watch\n"
+	const all = "  Commands: allow, archive, audit, backup, ban, bot, ca, card, hostkey, key, message, motd, mute, nick, node, operator, person, room, session, setting, status, team, token, upgrade, watch\n"
 	for _, c := range []struct{ line, err string }{
 		{"lits", "moniker: unknown command: moniker admin lits.\n" + all},
 		{"nick lits", "moniker: unknown command: moniker admin nick lits.\n  Did you mean moniker admin nick list?\n  Commands: history, list, permit, refuse, refused, register, release, rename, reserve, show, unregister\n"},

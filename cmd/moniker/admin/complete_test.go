@@ -10,7 +10,7 @@ import (
 
 func TestCompletionWorksWithoutNode(t *testing.T) {
 	for _, c := range []struct{ line, begun, want string }{
-		{"", "", "allow archive audit backup ban bot ca hostkey key message motd mute nick node operator person room session setting status team token upgrade watch"},
+		{"", "", "allow archive audit backup ban bot ca card hostkey key message motd mute nick node operator person room session setting status team token upgrade watch"},
 		{"", "s", "session setting status"},
 		{"nick", "", "history list permit refuse refused register release rename reserve show unregister"},
 		{"-o json session", "", "kick list"},
@@ -23,7 +23,7 @@ func TestCompletionWorksWithoutNode(t *testing.T) {
 		{"allow add", "--n", "--note"},
 		{"audit", "--", "--by --last --since --dir --json --output --stale"},
 		{"nick show", "", ""},
-		{"nonsense", "", "allow archive audit backup ban bot ca hostkey key message motd mute nick node operator person room session setting status team token upgrade watch"},
+		{"nonsense", "", "allow archive audit backup ban bot ca card hostkey key message motd mute nick node operator person room session setting status team token upgrade watch"},
 	} {
 		var got []string
 		for _, word := range Complete(strings.Fields(c.line), c.begun) {

@@ -56,6 +56,10 @@ var examples = map[string][]string{
 	},
 	"bot add":    {"moniker admin bot add deploybot"},
 	"bot remove": {"moniker admin bot remove deploybot"},
+	"card": {
+		"moniker admin card > card.txt",
+		"ssh -T -p 2222 chat1 admin card",
+	},
 	"hostkey rotate": {
 		"moniker admin hostkey rotate",
 		"moniker admin hostkey rotate --finish",

@@ -54,18 +54,11 @@ nothing.`
 
 // runHostKeyShow prints the current and next host keys. It works without a quorum.
 func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
-	if err := c.authorize(); err != nil {
-		return err
-	}
-	keys, err := c.describeHostKeys(c.cluster.HostKeys())
+	public, err := c.readHostKeys(cmd.Context())
 	if err != nil {
 		return err
 	}
-	timeoutCtx, cancel := context.WithTimeout(cmd.Context(), statusTimeout)
-	defer cancel()
-	if c.stale || c.node.Read(timeoutCtx) != nil {
-		c.printStateAge()
-	}
+	keys := public.describe(c.advertisedNodes())
 	advice := ""
 	if keys.Next != "" {
 		l := measureHostKeyAdoption(c.node, id.Fingerprint(keys.Next))
@@ -85,7 +78,21 @@ func (c *call) runHostKeyShow(cmd *cobra.Command, _ []string) error {
 		{title: "FINGERPRINT", cell: func(r row) string { return r.fingerprint }},
 	})
 	fmt.Fprintf(c.Stdout, "%s\nLines for known_hosts:\n%s\n%s", t.Text(c.Width, c.Color), strings.Join(keys.KnownHosts, "\n"), advice)
+	fmt.Fprintln(c.Stderr, "A colleague's card needs other lines. To print them: moniker admin card")
 	return nil
+}
+
+// readHostKeys returns the host keys for an operator. Without a quorum it reports the age of this node's state.
+func (c *call) readHostKeys(ctx context.Context) (publicHostKeys, error) {
+	if err := c.authorize(); err != nil {
+		return nil, err
+	}
+	timeoutCtx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	if c.stale || c.node.Read(timeoutCtx) != nil {
+		c.printStateAge()
+	}
+	return parseHostKeys(c.cluster.HostKeys())
 }
 
 func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
@@ -107,35 +114,74 @@ func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
 
 // describeHostKeys returns the fingerprints and known_hosts lines of the keys. It leaves the user counts unset.
 func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
-	var names []string
+	public, err := parseHostKeys(keys)
+	return public.describe(c.advertisedNodes()), err
+}
+
+// advertisedNode is a member's name and the HOST:PORT at which users reach it.
+type advertisedNode struct{ name, address string }
+
+// advertisedNodes returns the members that have an SSH address, sorted by name.
+func (c *call) advertisedNodes() (nodes []advertisedNode) {
 	c.node.View(func(s *fsm.State) {
 		for _, m := range s.Members().Members() {
 			if m.Role != member.Removed && m.SSH != "" {
-				names = append(names, knownhosts.Normalize(strings.ToLower(m.SSH)))
+				nodes = append(nodes, advertisedNode{m.Name, m.SSH})
 			}
 		}
 	})
-	slices.Sort(names)
-	names = slices.Compact(names)
-	out := hostKeysJSON{KnownHosts: []string{}}
-	for i, pem := range [][]byte{keys.Now, keys.Next} {
+	slices.SortFunc(nodes, func(a, b advertisedNode) int { return cmp.Compare(a.name, b.name) })
+	return nodes
+}
+
+// publicHostKeys holds the current host key, followed by the next one during a rotation.
+type publicHostKeys []ssh.PublicKey
+
+func parseHostKeys(keys cluster.HostKeys) (public publicHostKeys, _ error) {
+	for _, pem := range [][]byte{keys.Now, keys.Next} {
 		if len(pem) == 0 {
-			continue
+			break
 		}
 		signer, err := ssh.ParsePrivateKey(pem)
 		if err != nil {
-			return out, cli.Failf("", "the SSH host key cannot be read: %s.", err)
+			return nil, cli.Failf("", "the SSH host key cannot be read: %s.", err)
 		}
-		if print := ssh.FingerprintSHA256(signer.PublicKey()); i == 0 {
-			out.Current = print
-		} else {
-			out.Next = nullString(print)
-		}
+		public = append(public, signer.PublicKey())
+	}
+	return public, nil
+}
+
+func (keys publicHostKeys) fingerprints() (current string, next nullString) {
+	if len(keys) > 0 {
+		current = ssh.FingerprintSHA256(keys[0])
+	}
+	if len(keys) > 1 {
+		next = nullString(ssh.FingerprintSHA256(keys[1]))
+	}
+	return current, next
+}
+
+// knownHostsLines returns a line for each combination of key and name.
+func (keys publicHostKeys) knownHostsLines(names ...string) []string {
+	lines := []string{}
+	for _, key := range keys {
 		for _, name := range names {
-			out.KnownHosts = append(out.KnownHosts, name+" "+strings.TrimSpace(string(ssh.MarshalAuthorizedKey(signer.PublicKey()))))
+			lines = append(lines, name+" "+strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))))
 		}
 	}
-	return out, nil
+	return lines
+}
+
+// describe returns the fingerprints, and the known_hosts lines for clients that use no alias.
+func (keys publicHostKeys) describe(nodes []advertisedNode) hostKeysJSON {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, knownhosts.Normalize(strings.ToLower(n.address)))
+	}
+	slices.Sort(names)
+	out := hostKeysJSON{KnownHosts: keys.knownHostsLines(slices.Compact(names)...)}
+	out.Current, out.Next = keys.fingerprints()
+	return out
 }
 
 func (k *hostKeysJSON) setCounts(l hostKeyAdoption) {

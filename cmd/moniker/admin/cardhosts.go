@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"moniker/cmd/moniker/cli"
+)
+
+const (
+	lookupTimeout = 3 * time.Second // for all names of a card together
+	advertiseHint = "Restart that node with --advertise-ssh HOST:PORT, as your colleagues reach it."
+)
+
+// Resolver resolves host names. It is implemented by *net.Resolver.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// cardHostJSON is one destination of a card.
+type cardHostJSON struct {
+	Name    string     `json:"name"` // what a colleague types
+	Port    uint16     `json:"port"`
+	Address nullString `json:"address"` // the IP address; null if the name still needs DNS
+}
+
+// plainHostName matches the host names that are neither a pattern in ssh_config, nor an option or syntax in a shell.
+var plainHostName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// splitAdvertised returns the parts of an advertised address. ip is valid if the name is an IP address. ok is false if
+// the address must not appear on a card.
+func splitAdvertised(address string) (name string, ip netip.Addr, port uint16, ok bool) {
+	name, digits, err := net.SplitHostPort(address)
+	number, portErr := strconv.ParseUint(digits, 10, 16)
+	if err != nil || portErr != nil || number == 0 {
+		return "", ip, 0, false
+	}
+	if ip, err = netip.ParseAddr(name); err == nil {
+		return name, ip, uint16(number), isRemoteAddress(ip) || (ip.IsLoopback() && ip.Zone() == "")
+	}
+	return name, ip, uint16(number), plainHostName.MatchString(name)
+}
+
+// isRemoteAddress reports whether ip can lead another machine to a node. Private addresses can.
+func isRemoteAddress(ip netip.Addr) bool { return ip.IsGlobalUnicast() && ip.Zone() == "" }
+
+// lookUpNames resolves the advertised names side by side. A name whose lookup fails has no addresses.
+func lookUpNames(ctx context.Context, r Resolver, nodes []advertisedNode) map[string][]netip.Addr {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	answers := map[string][]netip.Addr{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, n := range nodes {
+		name, ip, _, ok := splitAdvertised(n.address)
+		if !ok || ip.IsValid() {
+			continue
+		}
+		wg.Go(func() {
+			ips, _ := r.LookupNetIP(ctx, "ip", name)
+			mu.Lock()
+			defer mu.Unlock()
+			answers[name] = append(answers[name], ips...)
+		})
+	}
+	wg.Wait()
+	return answers
+}
+
+// usableAddresses returns the sorted addresses that another machine can use. It prefers IPv4, which more networks have.
+func usableAddresses(all []netip.Addr) (ips []netip.Addr) {
+	for _, ip := range all {
+		if isRemoteAddress(ip) {
+			ips = append(ips, ip.Unmap())
+		}
+	}
+	if slices.ContainsFunc(ips, netip.Addr.Is4) {
+		ips = slices.DeleteFunc(ips, netip.Addr.Is6)
+	}
+	slices.SortFunc(ips, netip.Addr.Compare)
+	return slices.Compact(ips)
+}
+
+// noAddressError reports that the node self has resolved a name to no usable address.
+func noAddressError(self, name string, unusable []netip.Addr) *cli.Error {
+	hint := fmt.Sprintf(`The card still needs DNS for it. Add the line "HostName IP-ADDRESS" below "Host %s".`, name)
+	if len(unusable) == 0 {
+		return cli.Failf(hint, "%s cannot resolve the name %s.", self, name)
+	}
+	return cli.Failf(hint, "%s resolves the name %s to %s, which other machines cannot use.", self, name, unusable[0].Unmap())
+}
+
+// chooseCardHosts returns the distinct destinations of the nodes, and what a colleague could not use. A name has room
+// for one address in ssh_config. Its further addresses may be other nodes, so each becomes a destination of its own.
+func chooseCardHosts(nodes []advertisedNode, answers map[string][]netip.Addr, self string) (hosts []cardHostJSON, problems []*cli.Error) {
+	add := func(name string, port uint16, address string) {
+		if h := (cardHostJSON{name, port, nullString(address)}); !slices.Contains(hosts, h) {
+			hosts = append(hosts, h)
+		}
+	}
+	report := func(problem *cli.Error) {
+		if !slices.ContainsFunc(problems, func(p *cli.Error) bool { return p.What == problem.What }) {
+			problems = append(problems, problem)
+		}
+	}
+	for _, n := range nodes {
+		name, ip, port, ok := splitAdvertised(n.address)
+		if !ok {
+			report(cli.Failf(advertiseHint, "the card leaves out %s, because colleagues cannot use its address %q.", n.name, n.address))
+			continue
+		}
+		if ip.IsLoopback() {
+			report(cli.Failf("For other machines, restart each such node with --advertise-ssh HOST:PORT.",
+				"the advertised address %s works only on the node's own machine.", name))
+		}
+		if ip.IsValid() {
+			add(name, port, name)
+			continue
+		}
+		ips := usableAddresses(answers[name])
+		if len(ips) == 0 {
+			report(noAddressError(self, name, answers[name]))
+			add(name, port, "")
+			continue
+		}
+		add(name, port, ips[0].String())
+		for _, further := range ips[1:] {
+			add(further.String(), port, further.String())
+		}
+	}
+	return hosts, problems
+}
