@@ -114,9 +114,37 @@ func measureCall(b *bench, g *processGroup, members int) error {
 		return err
 	}
 	bare, err := ntfy.replay(bodies)
+	if err != nil {
+		return err
+	}
 	b.add(fmt.Sprintf("%d members: the last push is accepted", members), "ms", millis(took)).withBaseline("bare client", millis(bare))
 	b.add(fmt.Sprintf("%d members: delay meanwhile, p50", members), "ms", millis(percentile(during, 50))).withBaseline("before the call", before.p50)
 	b.add(fmt.Sprintf("%d members: delay meanwhile, p99", members), "ms", millis(percentile(during, 99))).withBaseline("before the call", before.p99)
+	return measureDirectCall(b, g, ntfy, c.speakers[0], members)
+}
+
+// measureDirectCall calls one more member, because a phone gets only one call a minute. It turns the allowlist on,
+// because /call rings nobody on an open server.
+func measureDirectCall(b *bench, g *processGroup, ntfy *slowNtfy, caller io.Writer, members int) error {
+	callee := userName(members)
+	if err := addSubscribers(g, ntfy.URL, members, 1); err != nil {
+		return err
+	}
+	_, err := g.runAdmin("allow add " + ssh.FingerprintSHA256(rig.Key(callee).PublicKey()))
+	if err := errors.Join(err, g.applySettings("allowlist 1")); err != nil {
+		return err
+	}
+	began := time.Now()
+	if _, err := fmt.Fprintf(caller, "/call %s we need you\n", callee); err != nil {
+		return err
+	}
+	bodies, err := ntfy.await(1)
+	if err != nil {
+		return err
+	}
+	took := time.Since(began)
+	bare, err := ntfy.replay(bodies)
+	b.add(fmt.Sprintf("%d members: the push of a /call is accepted", members), "ms", millis(took)).withBaseline("bare client", millis(bare))
 	return err
 }
 
@@ -129,11 +157,16 @@ func startClusterWithSubscribers(g *processGroup, ntfy string, members int) erro
 	if err := errors.Join(err, g.applySettings("registration.auto 1")); err != nil {
 		return err
 	}
+	return addSubscribers(g, ntfy, 0, members)
+}
+
+// addSubscribers logs users in, turns their push on, and disconnects them. The users are numbered from first.
+func addSubscribers(g *processGroup, ntfy string, first, users int) error {
 	c := newClientPool()
 	defer c.disconnect()
 	c.onLogin = func(_ string, in io.Writer, out io.Reader) error {
 		_, err := io.WriteString(in, "/set push text\r")
 		return errors.Join(err, readUntil(out, ntfy))
 	}
-	return c.addListeners(g.clientAddrs(), 0, members, loginConcurrency)
+	return c.addListeners(g.clientAddrs(), first, users, loginConcurrency)
 }

@@ -50,6 +50,7 @@
 // The scenario "call" sends @all through a follower to a tenth of -users and to all of them. Every member has push, and
 // one in ten is connected. The stand-in answers after 50 ms. The time runs from the caller's keyboard to the last answer,
 // and its baseline is the same requests from a bare HTTP client, 16 at a time. The room has 25 messages a second.
+// The caller then rings one offline member with /call, on a quiet server.
 //
 // # Roll call
 //
@@ -120,7 +121,7 @@
 //	users.go       logins and messages, on full servers (servers.go, clients.go)
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
 //	push.go        the large room with push off, and with an ntfy server that answers or hangs
-//	call.go        the pushes of an @all
+//	call.go        the pushes of an @all and of a /call
 //	rollcall.go    the roll of a call, and the room while scripts wait for it
 //	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
