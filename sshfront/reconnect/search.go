@@ -86,8 +86,11 @@ func Persist[T io.Closer](ctx context.Context, nodes []string, dial Dial[T], wai
 				return a.conn, nil
 			}
 			errs[a.index] = a.err
+			if ctx.Err() != nil { // dial no further node
+				return none, errors.Join(errs...)
+			}
 			next.Reset(0)
-			if ctx.Err() != nil || !failed(nodes[a.index], a.err) {
+			if !failed(nodes[a.index], a.err) {
 				ended++
 				continue
 			}
