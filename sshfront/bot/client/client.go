@@ -27,13 +27,17 @@ var ErrClosed = errors.New("the client has stopped")
 // The request was not sent.
 var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
 
+// ErrWaiting is passed to Config.Trouble, once per outage, when the client has waited a second for a node to answer.
+var ErrWaiting = errors.New("waiting for an answer")
+
 // Config specifies how a client connects. Only Nodes and Dial are required.
 type Config struct {
 	// Nodes returns the node names to pass to Dial. It is called before each round of connection attempts, so the
 	// list may change.
 	Nodes func() []string
 	// Dial opens the moniker-json subsystem on a node. Reads from the returned connection must fail when the node
-	// dies, and after Close.
+	// dies, and after Close. Dial is called concurrently, because a node that has not answered after half a second
+	// does not keep the next from being tried. ctx ends when the client no longer needs the connection.
 	Dial func(ctx context.Context, node string) (io.ReadWriteCloser, error)
 
 	Nick  string // nickname to log in with; defaults to the SSH login name
@@ -48,7 +52,7 @@ type Config struct {
 	// Persist is intended for unattended programs.
 	Persist bool
 	// Trouble is an optional callback. It is called with an error when a node is unusable, and with nil when a node
-	// is usable again.
+	// is usable again. Like Nodes, it is called only by the goroutine that calls Run.
 	Trouble func(node string, why error)
 }
 
@@ -57,6 +61,7 @@ type Client struct {
 	config     Config
 	ready      signal // raised when there may be events, or when Run has returned
 	send       signal // raised when there may be requests to write
+	wrote      signal // raised when a request has been written
 	queueSpace signal // raised when the event queue may have space
 
 	mu      sync.Mutex
@@ -86,7 +91,7 @@ func (s signal) raise() {
 
 // New returns a client that connects when Run is called. Requests may be made before Run is called.
 func New(c Config) *Client {
-	return &Client{config: c, ready: make(signal, 1), send: make(signal, 1), queueSpace: make(signal, 1)}
+	return &Client{config: c, ready: make(signal, 1), send: make(signal, 1), wrote: make(signal, 1), queueSpace: make(signal, 1)}
 }
 
 // Do sends a request and waits for its response. A refusal is returned as an *Error. If Do returns the context's
@@ -193,6 +198,13 @@ func (c *Client) removeCalls(match func(*pendingCall) bool) (removed []*pendingC
 		return matched
 	})
 	return removed
+}
+
+// hasCall reports whether an unanswered request matches.
+func (c *Client) hasCall(match func(*pendingCall) bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.calls, match)
 }
 
 // nextLinesToWrite returns the unsent requests that fit in the in-flight window and marks them as written.

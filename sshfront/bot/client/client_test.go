@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"moniker/sshfront/reconnect"
 )
 
 func TestReconnectingClientSendsLastEventIDAndCurrentNick(t *testing.T) {
@@ -205,11 +207,56 @@ func TestClientFailsOverAfterProlongedQuorumLoss(t *testing.T) {
 	})
 }
 
-func TestClientFailsOverAfterHelloTimeout(t *testing.T) {
-	runClientTest(t, Config{}, func(s *clientFixture) {
+func TestNodeThatNeverAnswersHelloFailsAfterTimeout(t *testing.T) {
+	runClientTest(t, Config{Nodes: func() []string { return []string{"only"} }}, func(s *clientFixture) {
 		s.accept()
-		s.assertEqual("the next node", s.login().node, "n2")
-		s.assertNoDialOrExit(time.Hour)
+		s.assertNoDialOrExit(helloTimeout - time.Millisecond)
+		s.assertEqual("the error", s.awaitRunResult().Error(), "only: does not answer")
+		s.assertReported("only: waiting for an answer", "only: does not answer")
+	})
+}
+
+// The connections of this fixture, like those of OpenSSH, show no answer before the hello.
+func TestOnlyNodeThatAnswersHelloFirstIsUsed(t *testing.T) {
+	for winner := range 2 {
+		runClientTest(t, Config{}, func(s *clientFixture) {
+			began := time.Now()
+			s.startRequest(Request{Do: "say", ID: "a"})
+			var nodes [2]*fakeNodeConn
+			nodes[0], _ = s.accept()
+			nodes[1], _ = s.accept()
+			s.assertEqual("the delay", time.Since(began), reconnect.Stagger)
+			nodes[winner].sendLines(greeting, messageEventJSON(11))
+			nodes[1-winner].sendLines(greeting, messageEventJSON(11))
+			s.assertEqual("the winner's requests", nodes[winner].drainRequestIDs(), "a")
+			_, open := <-nodes[1-winner].lines
+			s.assertEqual("the loser has a request", open, false)
+			s.assertEqual("the events", s.drainEvents(), "hello 10-1, message 11-1")
+			s.assertNoDialOrExit(time.Hour)
+			s.assertReported()
+		})
+	}
+}
+
+func TestPermanentRefusalDoesNotWaitForSilentNode(t *testing.T) {
+	runClientTest(t, Config{Persist: true}, func(s *clientFixture) {
+		began := time.Now()
+		s.accept()
+		p, _ := s.accept()
+		p.sendBye("erased")
+		s.assertEqual("the result", []any{errorCode(s.awaitRunResult()), time.Since(began)}, []any{"erased", reconnect.Stagger})
+	})
+}
+
+func TestRecoveredNodeIsFoundWhileAnotherIsSilent(t *testing.T) {
+	runClientTest(t, Config{Persist: true}, func(s *clientFixture) {
+		s.accept()
+		s.setDown("n2", true)
+		s.assertNoDialOrExit(time.Second)
+		s.setDown("n2", false)
+		began := time.Now()
+		s.assertEqual("the node", s.login().node, "n2")
+		s.assertEqual("it is found soon", time.Since(began) < 2*time.Second, true)
 	})
 }
 
@@ -355,7 +402,7 @@ func TestClientStopsReadingWhenEventQueueIsFull(t *testing.T) {
 		s.drainEvents()
 		read := p.flood(3 * maxEvents)
 		s.assertNoDialOrExit(time.Hour)
-		s.assertEqual("the events that are read", read.Load(), int32(maxEvents))
+		s.assertEqual("the events that are read", read.Load(), int32(maxEvents+1)) // one waits for its place in the queue
 		next := 11
 		for e := range s.Events(s.Context()) {
 			s.assertEqual("the id", e.ID, fmt.Sprint(next, "-1"))

@@ -85,8 +85,13 @@ func TestConnectionIsClosedIfOpeningSubsystemFails(t *testing.T) {
 			n := sshNode{noSubsystem: !silent}
 			n.silent.Store(silent)
 			conn := n.connect(t)
-			if _, err := Open(conn); err == nil {
-				t.Error("there is no error")
+			ch, err := Open(conn)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer ch.Close()
+			if _, err := ch.Read(make([]byte, 1)); err == nil || (err.Error() == "has no subsystem moniker-json") == silent {
+				t.Errorf("the error is %v", err)
 			}
 			_ = conn.Wait()
 		})

@@ -1,0 +1,149 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/sshfront/reconnect"
+)
+
+func TestDarkFirstNodeDelaysLoginByOneStagger(t *testing.T) {
+	var took [2]time.Duration
+	for i, dark := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSSHCluster(t, farRoundTrip)
+			s.freeze("n1", dark)
+			s.run()
+			took[i] = s.timeRequest("sync")
+			s.assertLog(map[bool]string{false: "n1 hello, n1 sync", true: "n2 hello, n2 sync"}[dark])
+		})
+	}
+	if took[1]-took[0] != reconnect.Stagger {
+		t.Errorf("the login takes %s, and %s with a dark node", took[0], took[1])
+	}
+}
+
+// A user at limit.sessions would lose a session to a second login.
+func TestSlowLoginIsNotRepeatedOnOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSSHCluster(t, 0)
+		s.delay.Store(int64(5 * time.Second))
+		s.run()
+		s.timeRequest("sync")
+		s.assertLog("n1 hello, n1 sync")
+	})
+}
+
+func TestRequestLeavesSilentNodeAfterOneSecond(t *testing.T) {
+	// The handshake takes 7 round trips with TCP's, and the channel, the hello and the request one each.
+	const failover = reconnect.Patience + 10*farRoundTrip
+	for _, idle := range []time.Duration{0, 700 * time.Millisecond, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			s := loggedInAtFirstNode(t, farRoundTrip)
+			<-time.After(idle)
+			s.freeze("n1", true)
+			if took := s.timeRequest("say"); took > failover+busyPingInterval {
+				t.Errorf("after %s without requests, the failover takes %s", idle, took)
+			}
+			s.assertLog("n2 hello, n2 say")
+			s.assertReports("n1: waiting for an answer, n1: does not answer, n2: <nil>")
+		})
+	}
+}
+
+func TestNodeThatFallsSilentDuringSlowRequestIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := loggedInAtFirstNode(t, 0)
+		s.delay.Store(int64(time.Hour))
+		s.Send(Request{Do: "say"}, nil)
+		<-time.After(time.Minute + time.Millisecond)
+		s.assertLog("n1 say")
+		s.assertReports("")
+		s.delay.Store(0)
+		s.freeze("n1", true)
+		<-time.After(reconnect.Patience + busyPingInterval)
+		s.assertLog("n2 hello, n2 say")
+	})
+}
+
+func TestIdleClientPingsRarelyAndLeavesSilentNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := loggedInAtFirstNode(t, farRoundTrip)
+		s.keepAlives.Store(0)
+		<-time.After(100 * keepAliveInterval)
+		if n := s.keepAlives.Load(); n > 110 {
+			t.Errorf("%d keepalives in 100 intervals", n)
+		}
+		s.freeze("n1", true)
+		<-time.After(keepAliveInterval + reconnect.Patience + 10*farRoundTrip)
+		s.assertLog("n2 hello")
+	})
+}
+
+func TestUnreadEventsDoNotLookLikeSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := loggedInAtFirstNode(t, farRoundTrip)
+		s.Send(Request{Do: "flood"}, nil)
+		<-time.After(time.Minute)
+		s.timeRequest("say")
+		s.assertLog("n1 flood, n1 say")
+		s.assertReports("")
+	})
+}
+
+func TestPauseOfOwnNetworkMovesNoClient(t *testing.T) {
+	for _, do := range []string{"say", "command"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := loggedInAtFirstNode(t, farRoundTrip)
+			pause := func(on bool) {
+				s.freeze("n1", on)
+				s.freeze("n2", on)
+			}
+			pause(true)
+			time.AfterFunc(2*time.Second, func() { pause(false) })
+			s.timeRequest(do)
+			<-time.After(time.Minute)
+			s.assertLog("n1 " + do)
+			s.assertReports("n1: waiting for an answer, n1: <nil>")
+		})
+	}
+}
+
+// On a fast network, a new connection can be ready before TCP resends what the old one lost in a pause.
+func TestSlashCommandWaitsLongerForSilentNode(t *testing.T) {
+	for silence, want := range map[time.Duration]string{
+		reconnect.Patience + commandGrace - time.Millisecond: "",
+		time.Minute: "unknown",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := loggedInAtFirstNode(t, 0)
+			s.freeze("n1", true)
+			defer time.AfterFunc(silence, func() { s.freeze("n1", false) }).Stop()
+			if _, err := s.Do(t.Context(), Request{Do: "command"}); errorCode(err) != want {
+				t.Errorf("after a silence of %s the command ends with %v", silence, err)
+			}
+		})
+	}
+}
+
+func TestWaitIsReportedOncePerOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := loggedInAtFirstNode(t, 0)
+		s.freeze("n1", true)
+		s.freeze("n2", true)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := s.Do(ctx, Request{Do: "say"}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatal(err)
+		}
+		s.freeze("n2", false)
+		s.timeRequest("sync")
+		if got := s.drain(&s.reports); strings.Count(got, ErrWaiting.Error()) != 1 {
+			t.Errorf("the reports are %s", got)
+		}
+	})
+}
