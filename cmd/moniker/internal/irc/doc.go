@@ -50,7 +50,7 @@
 //	session.go     the main loop and the command table
 //	response.go    tags, batches and labels
 //	refusals.go    maps cluster errors to numerics and texts
-//	outage.go      notifies the user when no node is available
+//	outage.go      notifies the user while the bridge waits for a node
 //	names.go       converts nicknames and hosts, and splits long texts
 //	text.go        formatting codes, CTCP, and marking and splitting a NOTICE
 //	roster.go      the client's view of channel membership

@@ -225,7 +225,7 @@ func (s *session) sendWelcome(hello client.Event) {
 	if !s.bot { // do not replay missed messages to a bot, because the bot would execute any old commands in them
 		s.replayMissed(slices.Concat(places, conversations.Places))
 	}
-	s.outage.enable(s.wire)
+	s.outage.recordLogin()
 }
 
 func (s *session) showMotd(_ line) {

@@ -126,6 +126,7 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, onAuthent
 		caps: map[string]bool{}, roster: newRoster(), markers: readMarkers{}}
 	s.shown, s.positions = deliveries{}, map[place]*readPosition{}
 	s.consent = newConsentState()
+	s.outage.wire = s.wire
 	s.ctx, s.end = context.WithCancelCause(ctx)
 	s.registration.onAuthenticated = sync.OnceFunc(func() {
 		close(s.wire.authenticated)
