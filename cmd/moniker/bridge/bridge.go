@@ -30,6 +30,7 @@ func connect(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, errs io.
 			if err != nil {
 				return nil, err
 			}
+			defer context.AfterFunc(ctx, func() { conn.Close() })() // the node may fall silent during Open
 			return client.Open(conn)
 		},
 	}, d.Wait, nil
