@@ -127,7 +127,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			}
 		}
 		for j, line := range []string{
-			"/me " + typed, "/msg bob it is " + typed, "、msg bob " + typed, "/reply " + typed, "/edit " + typed,
+			"/me " + typed, "/msg bob it is " + typed, "、msg bob " + typed, "/call bob " + typed, "/reply " + typed, "/edit " + typed,
 			"/topic " + typed, "/away " + typed, "/set bio " + typed,
 			"/kick bob " + typed, "/mute bob 5m " + typed, "/nick " + typed, "/join #" + typed, "/react " + typed,
 		} {

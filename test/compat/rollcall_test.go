@@ -137,3 +137,22 @@ func startBotProgram(t *testing.T, botProgram, user string, n *node) {
 	startProcess(t, botProgram, nil, "-F", "none", "-p", port, "-o", "IdentitiesOnly=yes",
 		"-o", "IdentityFile="+filepath.Join(keys, "id_ed25519"), "-o", "UserKnownHostsFile="+filepath.Join(keys, "known_hosts"), user+"@"+host)
 }
+
+func TestCallOfOneUserSaysThatItRangNobodyBesideRelease(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	leader, _, current := startMixedCluster(t, buildPreviousRelease(t))
+	old := clusterDriver{t, leader}
+	old.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "bob", "carol"))
+	old.sendLines("bob", "good night")
+
+	irc := startIRC(t, program, leader)
+	irc.typeText("MONIKER call bob through an old node\r\n")
+	irc.awaitOutput("rang nobody, because the node runs an older release")
+	clusterDriver{t, current}.sendLines("alice", "/call bob below the level").Want(t, 0, "rang nobody", "moniker admin upgrade")
+
+	got := old.mustExec("bob", "mentions --json").Want(t, 0, "through an old node", "below the level")
+	if strings.Contains(got.Out, `"call"`) {
+		t.Errorf("a message is a call: %s", got)
+	}
+}

@@ -35,8 +35,8 @@ func (u *user) hasRead(from, to time.Time) bool {
 func (u *user) identity() id.Identity { return id.Identity("SHA256:" + u.nick) }
 func (u *user) keyword() string       { return "db" + u.nick }
 
-// mention is a message that was addressed to one user when it was posted. It may be a direct message. A call has
-// a mention for each user.
+// mention is a message that was addressed to one user when it was posted. It may be a direct message. The call of
+// a room has a mention for each user.
 type mention struct {
 	id          id.Event
 	from, to    *user
@@ -90,6 +90,8 @@ func (mo *model) entryOf(m *mention) entry {
 		return entry{u.topic, "[" + m.from.nick + "] " + m.text}
 	case u.push == "text":
 		return entry{u.topic, m.place + " " + m.from.nick + ": " + m.text}
+	case m.isDirect() && m.isCall:
+		return entry{u.topic, m.from.nick + " calls you."}
 	case m.isDirect():
 		return entry{u.topic, m.from.nick + " has sent you a direct message."}
 	case m.isCall && m.place == privateRoom:

@@ -116,6 +116,8 @@ func (c *chat) act() {
 		undo()
 	case c.oneIn(30):
 		c.call()
+	case c.oneIn(20):
+		c.callUser(pick(c.dice, c.users), pick(c.dice, c.users))
 	case len(c.mentions) == 0 || !c.oneIn(3):
 		c.post(pick(c.dice, c.users), pick(c.dice, c.users), pick(c.dice, rooms))
 	default:
@@ -192,6 +194,25 @@ func (c *chat) call() {
 		c.mentions = append(c.mentions, &mention{id: at, from: c.moderator, to: u, place: place, text: text, isCall: true, posted: posted})
 	}
 	c.updateTimelines()
+}
+
+// callUser sends a direct message that asks for a call. Only a closed server makes it a call, so an open one is usually
+// closed for that moment. All users are listed while it is open.
+func (c *chat) callUser(from, to *user) {
+	if from == to || !c.admits(from) || !c.admits(to) || to.ignores[from] {
+		return
+	}
+	closes := !c.allowlist && !c.oneIn(4)
+	if closes {
+		c.admin(fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+		defer c.admin(fsm.SetSetting{Name: setting.Allowlist})
+	}
+	m := &mention{
+		from: from, to: to, place: room.Conversation(from.identity(), to.identity()), text: fmt.Sprint("text", c.next()),
+		isCall: c.allowlist || closes, posted: time.Now(),
+	}
+	m.id = c.do(from, fsm.Post{To: to.nick, Text: m.text, Form: fsm.Call})
+	c.mentions = append(c.mentions, m)
 }
 
 // ofSameMessage returns m and, for a call, the mentions of the other users.

@@ -56,6 +56,29 @@ func TestCallIsPushedAtOnceBesideOtherPushes(t *testing.T) {
 	})
 }
 
+func TestDirectCallRingsOnePhoneOnceAMinute(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol", "dave")...)
+		f.subscribe("alice", "on")
+		f.subscribe("dave", "on")
+		callAlice := func() { f.ApplyAsUser("bob", fsm.Post{To: "alice", Text: "secret", Form: fsm.Call}) }
+		callAlice()
+		pushes := f.requestsWithin(atOnce)
+		if len(pushes) != 1 {
+			f.Fatalf("got %v", pushes)
+		}
+		f.AssertEqual("fields", pushes[0].fields, map[string]string{
+			"topic": "topic-of-alice", "title": "moniker", "message": "bob calls you.", "priority": "5",
+		})
+		callAlice()
+		f.expectWithin(58 * time.Second)
+		f.expectWithin(4*time.Second, "bob calls you.")
+		f.ApplyAsUser("alice", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
+		callAlice()
+		f.expectWithin(16 * time.Minute)
+	})
+}
+
 func TestUserGetsOneCallAMinute(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.subscribe("alice", "on")

@@ -115,16 +115,18 @@ func TestReplyKeepsRecipientWhenAnotherDirectMessageArrives(t *testing.T) {
 }
 
 func TestMessageToNewNicknameOwnerNeedsConfirmation(t *testing.T) {
-	forBothClients(t, func(o fronttest.TwoNodeFixture, alice fronttest.Terminal, _ *fake.Tape, carol *fronttest.User) {
-		o.Press(alice, "/msg carol sec")
-		o.Press(carol, "/release\r")
-		o.Press(o.Bob, "/nick carol\r")
-		o.Press(alice, "ret", "\r")
-		alice.WaitForText("The nickname carol has a new owner")
-		o.AssertAlicePosted(aliceConversationWith("bob"))
-		o.Press(alice, "\r")
-		o.AssertAlicePosted(aliceConversationWith("bob"), "secret")
-	})
+	for _, command := range []string{"/msg", "/call"} {
+		forBothClients(t, func(o fronttest.TwoNodeFixture, alice fronttest.Terminal, _ *fake.Tape, carol *fronttest.User) {
+			o.Press(alice, command+" carol sec")
+			o.Press(carol, "/release\r")
+			o.Press(o.Bob, "/nick carol\r")
+			o.Press(alice, "ret", "\r")
+			alice.WaitForText("The nickname carol has a new owner")
+			o.AssertAlicePosted(aliceConversationWith("bob"))
+			o.Press(alice, "\r")
+			o.AssertAlicePosted(aliceConversationWith("bob"), "secret")
+		})
+	}
 }
 
 func TestLineIsHeldBackIfRoomBecamePublicWhileTyping(t *testing.T) {
@@ -153,6 +155,18 @@ func TestMultilinePasteAfterMsgCommandStaysPrivate(t *testing.T) {
 			o.Press(alice, "", "\r", "hello\r")
 			o.AssertAlicePosted(aliceConversationWith("bob"), "host", "user\n/etc/key")
 			o.AssertAlicePosted("#lobby", "hello")
+		})
+	}
+}
+
+func TestPastedTextBelowAddressWithoutTextStaysPrivate(t *testing.T) {
+	for _, address := range []string{"/call bob", "/cal bob", "/mgs bob"} {
+		t.Run(address, func(t *testing.T) {
+			forBothClients(t, func(o fronttest.TwoNodeFixture, alice fronttest.Terminal, screen *fake.Tape, _ *fronttest.User) {
+				o.Press(alice, address+"\rsecret\r")
+				o.AssertPrompt(screen, "#lobby alice> "+address+" secret")
+				o.AssertAlicePosted("#lobby")
+			})
 		})
 	}
 }

@@ -131,7 +131,7 @@ func TestCommandsDoNotFallBackToDefaultRoomOrConversation(t *testing.T) {
 	alice.sync("PRIVMSG #lobby :good morning", "PRIVMSG bob :the code is 1234")
 	bob.sync()
 	for _, line := range []string{"edit 4321", "del", "me 4321", "topic 4321", "react yes",
-		"@ edit 4321", "part", "invite bob", "query bob", "j @bob", "msg bob"} {
+		"@ edit 4321", "part", "invite bob", "query bob", "j @bob", "msg bob", "call bob", "call #lobby 4321"} {
 		alice.sendAndExpect("MONIKER "+line, "NOTICE alice :Not ...")
 	}
 	alice.sendAndExpect("MONIKER @bob edit the code is 4321", ":alice NOTICE bob :the code is 4321 (edited)")

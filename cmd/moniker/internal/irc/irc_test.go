@@ -257,7 +257,7 @@ func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
 	alice.sync("WHOIS bob", "JOIN #vault")
 	for _, line := range []string{
 		"PRIVMSG bob :secret", "NOTICE bob :secret", "MONIKER msg bob secret", "MONIKER #vault /TELL @Bob secret", "MONIKER @bob reply secret",
-		"MONIKER @bob me secret", "INVITE bob #vault", "MONIKER #vault invite bob", "MONIKER invite bob: vault", "MONIKER invite #vault bob",
+		"MONIKER call bob secret", "MONIKER @bob me secret", "INVITE bob #vault", "MONIKER #vault invite bob", "MONIKER invite bob: vault", "MONIKER invite #vault bob",
 	} {
 		alice.sendAndExpect(line, "... is another user now. ... "+alias)
 	}
