@@ -111,8 +111,10 @@ func (p *typist) doRandomAction() {
 		if shown := p.screen.prompt(); d.chance(30) && shown.place != "" && shown.draft == "" && !p.screen.hasNoticeSince(begun) {
 			p.write("")
 		}
-	case n < 36:
+	case n < 32:
 		p.write("/msg " + p.chooseName() + " ")
+	case n < 36:
+		p.write("/call " + p.chooseName() + " ")
 	case n < 48:
 		p.write("/reply ")
 	case n < 60:
@@ -219,7 +221,8 @@ func (p *typist) writeToAudience(intended audience, how, command string) {
 	d := p.d
 	begun := time.Now()
 	p.typeText(command)
-	if draft := p.screen.prompt().draft; command != "" && strings.HasPrefix(draft, "/msg ") && len(strings.Fields(draft)) == 2 {
+	draft := p.screen.prompt().draft
+	if words := strings.Fields(draft); command != "" && len(words) == 2 && (words[0] == "/msg" || words[0] == "/call") {
 		intended.places = append(intended.places, p.lineAudience(draft).places...) // the prompt shows the recipient's nickname
 	}
 	style := oneOf(d, "typed", "typed", "typed", "typed", "with a pause", "pasted", "pasted without brackets")
@@ -344,7 +347,7 @@ func (p *typist) resendDraft(draft string) {
 func (p *typist) lineAudience(line string) audience {
 	words := append(strings.Fields(line), "", "")
 	switch words[0] {
-	case "/msg":
+	case "/msg", "/call":
 		return p.nicknameAudience(words[1])
 	case "/reply":
 		return p.replyAudience()
