@@ -341,8 +341,14 @@ func (r *lineRunner) showSuccessNote(p proposal) {
 	if p.Note == nil {
 		return
 	}
-	if text := p.Note(); text != "" || !p.message {
-		r.timeline.CatchUp() // The command's events must appear above the response.
+	text := p.Note()
+	if text == "" && p.message {
+		return
+	}
+	r.timeline.CatchUp() // The command's events must appear above the response.
+	if p.HasLateCallWord {
+		r.screen.ShowHint(text) // A job often discards its standard output.
+	} else {
 		r.screen.ShowResponse(text)
 	}
 }

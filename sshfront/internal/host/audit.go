@@ -21,6 +21,9 @@ const maxResultWait = time.Second
 // to a private room requires an audit entry, which is normally committed first. If this node learns that the room is
 // private only when the change is answered, the entry is written afterwards.
 func (a *Attachment) Apply(idempotencyKey string, change ops.Change, done func(fsm.Answer, error)) {
+	if change.HasLateCallWord {
+		a.Log("called nobody", "because", "a letter or digit stands before the call word of a program")
+	}
 	if change.Audit == nil {
 		a.Propose(idempotencyKey, change.Command, done)
 		return

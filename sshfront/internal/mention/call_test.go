@@ -1,7 +1,9 @@
 package mention_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,31 +44,128 @@ func TestEveryInterfaceCalls(t *testing.T) {
 }
 
 func TestCallWordDoesNotCallByChance(t *testing.T) {
+	// Each level also calls for the authors of the levels below it.
+	const never, person, program, piped = 0, 1, 2, 3
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
 		server := fronttest.StartServer(f.T, f.Cluster.N1, nil)
+		bridge := f.Open(fronttest.InterfaceByName("bot for a person"), f.MustDial(), "ops")
 		for _, c := range []struct {
-			text         string
-			typed, piped bool
+			text  string
+			level int
 		}{
-			{"@all", true, true}, {"@ALL: look\nnow", true, true}, {"＠ａｌｌ look", true, true}, {"@所有人数据库坏了", true, true},
-			{"@everyone", true, true}, {"@channel", true, true}, {"@room, @all", true, true},
-			{"look, @all!", true, false}, {"@here @all", true, false}, {"x\n@room = 1", true, false}, {"(@all)", true, false},
-			{"@allan @all", true, false}, {"  @room = 1", true, false}, {"> db is down\n@all", true, false}, {"db2@所有人", true, false},
-			{"\n@all look", true, true}, {" @all look", true, true}, {"\u3000@所有人 挂了", true, true}, {" > @all look", false, false},
-			{">90% fail @all", true, false}, {"全是502@all 快来", true, false}, {"@bob@all look", true, false}, {"db down--@all", true, false},
-			{"@room,@all", true, true}, {"@all@bob look", true, true}, {"@all/pkg", false, false}, {"ssh root@all", false, false},
-			{"ACL SETUSER x +@all", false, false}, {`\@all`, false, false}, {"> @all db is down\nfixed", false, false},
-			{"`@all`", false, false}, {"```\n@all\n```", false, false}, {"all", false, false}, {"@allan", false, false},
-			{"me@all.org", false, false}, {"https://example.org/@all", false, false}, {"@here", false, false},
+			{"@all", piped}, {"@ALL: look\nnow", piped}, {"＠ａｌｌ look", piped}, {"@所有人数据库坏了", piped},
+			{"@everyone", piped}, {"@channel", piped}, {"@room, @all", piped}, {"@room,@all", piped}, {"@all@bob look", piped},
+			{"\n@all look", piped}, {" @all look", piped}, {"\u3000@所有人 挂了", piped},
+			{"(@all)", program}, {"  @room = 1", program}, {"🔥 @all look", program}, {"**@all** look", program}, {"【@所有人】挂了", program},
+			{"look, @all!", person}, {"@here @all", person}, {"x\n@room = 1", person}, {"@allan @all", person}, {"1 @all", person},
+			{"> db is down\n@all", person}, {"db2@所有人", person}, {">90% fail @all", person}, {"全是502@all 快来", person},
+			{"挂了 @所有人", person}, {"@bob@all look", person}, {"db down--@all", person},
+			{" > @all look", never}, {"@all/pkg", never}, {"ssh root@all", never}, {"ACL SETUSER x +@all", never}, {"+@all", never},
+			{`\@all`, never}, {"> @all db is down\nfixed", never}, {"`@all`", never}, {"```\n@all\n```", never},
+			{"all", never}, {"@allan", never}, {"me@all.org", never}, {"https://example.org/@all", never}, {"@here", never},
 		} {
-			for command, want := range map[string]bool{"send --markdown ops": c.typed, "send ops": c.piped} {
+			for command, want := range map[string]bool{"send --markdown ops": c.level >= program, "send ops": c.level >= piped} {
 				f.Cluster.AdvanceAndRenew(61 * id.Second)
-				_, _, note := server.ExecWithInput("bob", command, c.text)
-				if isLastMessageCall(f) != want || strings.Contains(note, "Called") != want || (c.typed && !want && !strings.Contains(note, "calls nobody")) {
-					t.Errorf("%s < %q: want a call: %t, with the note %q", command, c.text, want, note)
+				exit, _, note := server.ExecWithInput("bob", command, c.text)
+				isTold := strings.Contains(note, "calls nobody")
+				if exit != 0 || isLastMessageCall(f) != want || strings.Contains(note, "Called") != want || (c.level > never && !want && !isTold) {
+					t.Errorf("%s < %q: want a call: %t, with the status %d and the note %q", command, c.text, want, exit, note)
 				}
 			}
+			f.Cluster.AdvanceAndRenew(61 * id.Second)
+			text, err := json.Marshal(c.text)
+			f.Must(err)
+			bridge.Input(fmt.Sprintf(`{"do":"say","room":"#ops","text":%s}`+"\n", text))
+			f.WaitIdle()
+			f.AssertEqual(fmt.Sprintf("a person's %q calls", c.text), isLastMessageCall(f), c.level >= person)
 		}
+	})
+}
+
+func TestOnlyPersonCallsWithWordInsideText(t *testing.T) {
+	const text = "Replace @Channel with an Emitter"
+	for name, otherWay := range map[string]string{
+		"terminal": "", "moniker chat": "", "bot for a person": "", "irc": "",
+		"ssh -T": "send --call", "send": "send --call", "bot": "true", "bot command": "true",
+	} {
+		t.Run(name, func(t *testing.T) {
+			fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+				f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+				client := f.Open(fronttest.InterfaceByName(name), f.MustDial(), "ops")
+				client.Do(fronttest.CanPost, text)
+				f.AssertEqual("posted", slices.Contains(f.TextsPostedByAlice("ops"), text), true)
+				f.AssertEqual("calls", isLastMessageCall(f), otherWay == "")
+				if otherWay == "" {
+					return
+				}
+				client.AssertShown("This @channel calls nobody, because a letter or digit stands before it. To call, put it first, or use .*" + otherWay)
+				if otherWay == "send --call" {
+					checkOutput(t, client.Stdout.String(), "!calls nobody")
+				}
+				f.AssertLogged("called nobody")
+				f.RunCommand("send ops @all db2 is down").AssertExited(0, "Called 2 members")
+			})
+		})
+	}
+}
+
+func TestSendFailsIfItsTextHasOnlyLateCallWord(t *testing.T) {
+	const late, called = "stands before it.* the text was sent, but it has called nobody", "Called 2 members"
+	for _, c := range []struct {
+		command string
+		exit    int
+		shown   string
+		calls   []bool // for each message
+	}{
+		{"send ops db2 is down @all", 1, late, []bool{false}},
+		{"send --json ops db2 is down\n@all", 1, late, []bool{false}},
+		{"send --lines ops db2 is down @all\ndb3 too", 1, late, []bool{false, false}},
+		{"send --lines ops @all db2 is down\nsee @Channel", 0, called, []bool{true, false}},
+		{"send ops ssh root@all", 0, "calls nobody", []bool{false}},
+		{"send --call ops db2 is down @all", 0, called, []bool{true}},
+		{"send --call --lines ops db2 is down\ndb3 too", 0, called, []bool{true, false}},
+	} {
+		t.Run(c.command, func(t *testing.T) {
+			fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+				f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+				before := len(f.InMemoryMessages("ops"))
+				f.RunCommand(c.command).AssertExited(c.exit, c.shown)
+				var calls []bool
+				for _, m := range f.InMemoryMessages("ops")[before:] {
+					calls = append(calls, m.Call)
+				}
+				f.AssertEqual("calls", calls, c.calls)
+			})
+		})
+	}
+}
+
+func TestRepeatedSendStillReportsLateCallWord(t *testing.T) {
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		for range 2 {
+			f.RunCommand("send --id 7 ops db2 is down @all").AssertExited(1, "stands before it")
+		}
+		f.AssertEqual("posted", f.TextsPostedByAlice("ops"), []string{"db2 is down @all"})
+	})
+}
+
+func TestPipedTextCallsWithFlagAndShowsAnswer(t *testing.T) {
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		exit, _, note := fronttest.StartServer(f.T, f.Cluster.N1, nil).ExecWithInput("bob", "send --call ops", "db2 is down\n")
+		f.AssertEqual("status", exit, 0)
+		f.AssertEqual("calls", isLastMessageCall(f), true)
+		checkOutput(t, note, "Called 2 members")
+	})
+}
+
+func TestCallOfEmptyRoomSaysSo(t *testing.T) {
+	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+		f.RunCommand("join alone")
+		f.RunCommand("send alone @all").AssertExited(0, `^moniker: This called nobody, because no other person is in #alone\.$`)
+		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
+		f.Cluster.AdvanceAndRenew(61 * id.Second)
+		f.RunCommand("send alone @all").AssertExited(0, `in #alone\. Nothing alerts these, so phone them: bob, carol\. .*rollcall alone$`)
 	})
 }
 

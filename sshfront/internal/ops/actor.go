@@ -43,6 +43,10 @@ type Change struct {
 	Command func(id.Session, id.Token) fsm.Command
 	Note    func() string // returns the text to show after Command is accepted; may be nil
 
+	// HasLateCallWord means that Command posts a program's text whose call word stands too late to call. The text may
+	// be an alert, and Note may have no reader, so the node logs it.
+	HasLateCallWord bool
+
 	// Audit returns the text of the audit entry, or "" if the current state requires no entry. It may be nil.
 	Audit func() string
 

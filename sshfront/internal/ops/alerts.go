@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/nick"
@@ -35,29 +36,52 @@ func AddressesWholeRoom(word string) bool {
 // incidentalSign matches text in which an @ addresses nobody: root@all, Redis's +@all, \@all, @all/package and quotations.
 var incidentalSign = regexp.MustCompile(`(?:^|[\s"'=(])(?:[\w.-]*\w|[+\\-])@[[:alpha:]]|@\w+/\w|(?m:^ *> .*)`)
 
-// leadingSign matches an @ at the beginning of a text. A tab or two spaces before it are the indentation of code.
-var leadingSign = regexp.MustCompile(`^(?:\s*\n)?\p{Zs}?[@＠]`)
+// Each of these matches the part of a text in which the @ of a call word can stand.
+var (
+	wholeText = regexp.MustCompile(`(?s).*`)
+
+	// A program passes on the text of others, such as commit messages, in which a call word can stand by chance.
+	beforeFirstWord = regexp.MustCompile(`^[^\pL\pN]*`)
+
+	// Verbatim text may be source code. A tab or two spaces before an @ are its indentation.
+	leadingSign = regexp.MustCompile(`^(?:\s*\n)?\p{Zs}?[@＠]`)
+)
 
 // alert says how a message addresses its whole room.
 type alert struct {
-	form fsm.Form // fsm.Here, with fsm.Call for a call; may be zero
-	word string   // the text's call word or "here", without the @, even if it has no effect; may be empty
+	form   fsm.Form // fsm.Here, with fsm.Call for a call; may be zero
+	word   string   // the text's call word or "here", without the @, even if it has no effect; may be empty
+	isLate bool     // the call word has no effect only because a program has written a letter or digit before it
 }
 
 // findAlert decides whether a message asks for a call or an @here.
 func (a Actor) findAlert(m Message) alert {
 	verbatim := m.Form&fsm.Verbatim != 0
-	word := a.findSignedWord(m.Text, verbatim, callWords...)
-	hasHere := a.findSignedWord(m.Text, verbatim, hereWord) != ""
-	switch {
-	case m.Call, word != "" && !m.IsRelayed && a.isCallIntended(m.Text, verbatim):
-		return alert{fsm.Here | fsm.Call, word}
-	case hasHere && !a.isExactMemberNick(hereWord):
-		return alert{fsm.Here, word}
-	case hasHere && word == "":
-		return alert{word: hereWord}
+	found := alert{word: a.findSignedWord(m.Text, verbatim, callWords...)}
+	mayCall := found.word != "" && !m.IsRelayed
+	if m.Call || (mayCall && a.isCallIntended(m.Text, verbatim, a.callingPart(verbatim))) {
+		found.form = fsm.Here | fsm.Call
+		return found
 	}
-	return alert{word: word}
+	found.isLate = mayCall && !verbatim && a.isCallIntended(m.Text, verbatim, wholeText)
+	switch hasHere := a.findSignedWord(m.Text, verbatim, hereWord) != ""; {
+	case hasHere && !a.isExactMemberNick(hereWord):
+		found.form = fsm.Here
+	case hasHere && found.word == "":
+		found.word = hereWord
+	}
+	return found
+}
+
+// callingPart returns the pattern for the part of the actor's text in which a call word calls.
+func (a Actor) callingPart(verbatim bool) *regexp.Regexp {
+	switch {
+	case verbatim:
+		return leadingSign
+	case a.Kind.IsPerson():
+		return wholeText
+	}
+	return beforeFirstWord
 }
 
 // usableCallWords returns the call words that are not the nickname of a member. If all are, they all call, so that
@@ -104,16 +128,22 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	return ""
 }
 
-// isCallIntended reports whether a text uses a call word to address the room. Logs and source code can contain one by
-// chance, so verbatim text must begin with it.
-func (a Actor) isCallIntended(text string, verbatim bool) bool {
+// isCallIntended reports whether a text addresses the room with a call word whose @ is in the given part.
+func (a Actor) isCallIntended(text string, verbatim bool, part *regexp.Regexp) bool {
 	withoutSigns := strings.NewReplacer("@", "#", "＠", "#")
 	text = incidentalSign.ReplaceAllStringFunc(text, withoutSigns.Replace)
-	if verbatim {
-		size := len(leadingSign.FindString(text))
-		text = text[:size] + withoutSigns.Replace(text[size:])
+	size := len(part.FindString(text))
+	return a.findSignedWord(text[:size]+withoutSigns.Replace(text[size:]), verbatim, a.usableCallWords()...) != ""
+}
+
+// CheckCallWord reports whether a word in a text with markup asks for a call. If the word stands too late for that,
+// because the actor is a program, the warning says so.
+func (a Actor) CheckCallWord(text string) (calls bool, warning string) {
+	found := a.findAlert(Message{Text: text})
+	if found.isLate {
+		return false, a.explainLateWord(found.word)
 	}
-	return a.findSignedWord(text, verbatim, a.usableCallWords()...) != ""
+	return found.form&fsm.Call != 0, ""
 }
 
 // AddressesRoom reports whether a text has @here, @all or a similar word, even if the word has no effect.
@@ -124,14 +154,14 @@ func (a Actor) AddressesRoom(text string, form fsm.Form) bool {
 // alertNoteFunc returns a Change.Note function that tells the author of a message what has become of its alert.
 func (a Actor) alertNoteFunc(asked alert, sent Message) func() string {
 	if asked.form == 0 {
-		return func() string { return a.explainIdleWord(asked.word, sent) }
+		return func() string { return a.explainIdleWord(asked, sent) }
 	}
 	before := a.RoomProperties()
 	return func() string {
 		m := a.findPosted(sent.Text, before)
 		switch {
 		case asked.form&fsm.Call == 0:
-			return strings.TrimSpace(a.hereWarning(m) + "\n" + a.explainIdleWord(asked.word, sent))
+			return strings.TrimSpace(a.hereWarning(m) + "\n" + a.explainIdleWord(asked, sent))
 		case m.Call:
 			return a.describeReach()
 		case m.Here:
@@ -141,11 +171,14 @@ func (a Actor) alertNoteFunc(asked alert, sent Message) func() string {
 	}
 }
 
-// explainIdleWord says that a call word has not asked for a call. It returns "" if word is empty.
-func (a Actor) explainIdleWord(word string, m Message) string {
+// explainIdleWord says that a call word has not asked for a call. It returns "" if the message has no such word.
+func (a Actor) explainIdleWord(found alert, m Message) string {
+	word := found.word
 	switch {
 	case word == "":
 		return ""
+	case found.isLate:
+		return a.explainLateWord(word)
 	case word == hereWord:
 		return a.Lang.Text("@here alerted nobody else, because it is the nickname of a member of %s.", a.Place)
 	case m.IsRelayed:
@@ -155,6 +188,14 @@ func (a Actor) explainIdleWord(word string, m Message) string {
 		return a.Lang.Text("This called nobody, because %s is the nickname of a member of %s. To call, use @%s.", word, a.Place, usable[0])
 	}
 	return a.Lang.Text("This @%s calls nobody. To call, put it at the very start of a message.", word)
+}
+
+func (a Actor) explainLateWord(word string) string {
+	otherWay := "send --call"
+	if a.Kind == clientkind.Bot {
+		otherWay = `"call":true`
+	}
+	return a.Lang.Text("This @%s calls nobody, because a letter or digit stands before it. To call, put it first, or use %s.", word, otherWay)
 }
 
 // findPosted returns the message that the actor has just posted. If the room has not kept it, the result has only Here

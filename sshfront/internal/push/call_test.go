@@ -154,12 +154,12 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 		f.ApplyAdmin(fsm.Ban{What: ban.Out, Subject: string(testkey.ID("banned"))}, fsm.LeaveTeam{Who: testkey.ID("leaver")})
 		bot := f.server.LogInBot("bob", "")
 		call := func() string {
-			bot.Send(`{"do":"command","room":"#ops","text":"/me needs @all"}`)
+			bot.Send(`{"do":"command","room":"#ops","text":"/me @all help"}`)
 			return bot.WaitForEvent("done").Text
 		}
 		f.AssertEqual("answer", call(), "Called 5 members. Nothing alerts these, so phone them: dave, newcomer, quiet.\n"+
 			"To see who has answered: ssh HOST rollcall ops")
-		f.expectWithin(time.Minute, "#ops bob: needs @all")
+		f.expectWithin(time.Minute, "#ops bob: @all help")
 
 		f.Cluster.AdvanceAndRenew(11 * id.Minute)
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
@@ -182,7 +182,7 @@ func TestLockedOutUserKeepsTopicButIsNotReached(t *testing.T) {
 			bot.Send(`{"do":"command","room":"#ops","text":"` + line + `"}`)
 			return bot.WaitForEvent("done").Text
 		}
-		if answer := run("/me needs @all"); !strings.HasPrefix(answer, "Called 1 member.\n") {
+		if answer := run("/me @all help"); !strings.HasPrefix(answer, "Called 1 member.\n") {
 			f.Errorf("the call gets %q", answer)
 		}
 		if roll := run("/rollcall"); !strings.HasSuffix(roll, "Missing: carol.") {
