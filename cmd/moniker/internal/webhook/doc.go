@@ -13,7 +13,8 @@
 //   - A post with an unknown channel goes to the first room only if the node confirms that all other rooms are open.
 //     It takes its place in the queue after that answer.
 //   - Only <!here> alerts a room, and only <!channel> and <!everyone> call it. With link_names or on Mattermost's path,
-//     their @ forms and @all do too.
+//     their @ forms and @all do too. An @ form calls only if no letter or digit stands before it in its JSON string.
+//     Otherwise the log and the response's header Moniker-Warning say that it has not called.
 //
 // # Input
 //
@@ -50,5 +51,6 @@
 //	colour.go      converts colours to names
 //	slack.go       converts Slack's JSON to text
 //	supplement.go  collects what follows the main text
+//	alerts.go      decides whether a post alerts or calls the room
 //	split.go       splits a long text into several messages
 package webhook

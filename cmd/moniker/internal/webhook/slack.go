@@ -43,6 +43,8 @@ var (
 type content struct {
 	text  string
 	calls bool // the post calls every member
+
+	hasLateCallWord bool // the post does not call, because a letter or digit stands before its plain call word
 }
 
 // renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and its content. It returns
@@ -64,7 +66,7 @@ func renderSlackMessage(payload []byte, forMattermost bool) (channel string, _ c
 		parts = append(parts, r.renderAttachment(a))
 	}
 	text := strings.Trim(joinNonBlank("\n", parts...), "\n")
-	extra, calls := r.renderSupplement(m, text)
+	extra, found := r.renderSupplement(m, text)
 	if text == "" && extra == "" {
 		return "", content{}, errors.New("there is nothing to show in text, blocks or attachments")
 	}
@@ -75,7 +77,8 @@ func renderSlackMessage(payload []byte, forMattermost bool) (channel string, _ c
 	if m["channel"] != nil { // a list or an object selects no room, and is checked like any unknown channel
 		channel = scalarText(fmt.Sprint(m["channel"]))
 	}
-	return channel, content{markers.Replace(escapeHereMentions(separateMentions(text))), calls}, nil
+	text = markers.Replace(escapeHereMentions(separateMentions(text)))
+	return channel, content{text: text, calls: found.call, hasLateCallWord: found.lateWord}, nil
 }
 
 // object is a decoded JSON object. It is a map rather than a struct, because senders often use the wrong types for

@@ -25,8 +25,6 @@ var (
 
 	// controlType matches the types of Slack's interactive elements, which mean nothing outside Slack.
 	controlType = regexp.MustCompile(`(?:select|picker|_input|buttons?|overflow|checkboxes)$`)
-	// roomWord matches a word that addresses a whole channel, but not a link or a package such as @here/maps.
-	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(here|channel|everyone|all)[._]*(?:$|[^\w/.-])`)
 
 	linkTarget = regexp.MustCompile(` \(\w+://\S*\)`)
 )
@@ -134,8 +132,8 @@ func (r *renderer) renderTopLevelAttachment(m object, mainText string) string {
 
 // renderSupplement returns the lines that follow the main text of m, each with a leading newline. They are a
 // top-level attachment, the parts that are not shown yet, the username, and @here if only a repeated part or link_names
-// asks for it. It also reports whether any part of m calls the room.
-func (r *renderer) renderSupplement(m object, mainText string) (lines string, calls bool) {
+// asks for it. It also returns the alerts in all parts of m.
+func (r *renderer) renderSupplement(m object, mainText string) (lines string, found alerts) {
 	attachment := r.renderTopLevelAttachment(m, mainText)
 	var shown shownText
 	shown.add(mainText)
@@ -150,16 +148,16 @@ func (r *renderer) renderSupplement(m object, mainText string) (lines string, ca
 		}
 	}
 	if mainText == "" && out.Len() == 0 {
-		return "", false
+		return "", alerts{}
 	}
 	if name := scalarText(m["username"]); name != "Alertmanager" { // Alertmanager's default identifies no host
 		out.WriteString(usernameLine(name))
 	}
-	alerts, calls := r.findAlerts(mainText + "\n" + attachment + "\n" + strings.Join(r.supplement, "\n"))
-	if alerts && !strings.Contains(mainText+out.String(), hereMarker) {
+	found = r.findAlerts(m, mainText+"\n"+attachment+"\n"+strings.Join(r.supplement, "\n"))
+	if found.here && !strings.Contains(mainText+out.String(), hereMarker) {
 		out.WriteString("\n" + hereMarker)
 	}
-	return out.String(), calls
+	return out.String(), found
 }
 
 // usernameLine formats a username as a path, because a nickname in a path is not a mention.
@@ -171,29 +169,6 @@ func usernameLine(name string) string {
 		return ""
 	}
 	return "\n[from/" + strings.Join(words, "_") + "]"
-}
-
-// hasLinkNames reports whether a message asks Slack to treat plain words such as @channel as mentions.
-func hasLinkNames(m object) bool {
-	value := scalarText(m["link_names"])
-	return value == "1" || strings.EqualFold(value, "true") || m["parse"] == "full"
-}
-
-// findAlerts reports whether a rendered text would alert a whole channel in Slack, and whether that includes the
-// members who are offline.
-func (r *renderer) findAlerts(text string) (alerts, calls bool) {
-	alerts = strings.Contains(text, hereMarker)
-	calls = strings.Contains(text, callMarker)
-	if !r.linksNames {
-		return alerts, calls
-	}
-	for _, word := range codeOrWord.FindAllString(text[:min(len(text), maxScanned)], -1) {
-		if match := roomWord.FindStringSubmatch(word); match != nil && word[0] != '`' {
-			alerts = true
-			calls = calls || markerFor(match[1]) == callMarker
-		}
-	}
-	return alerts, calls
 }
 
 // shownText detects repetitions in a post. It ignores case, markup and the punctuation around words.
