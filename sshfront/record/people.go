@@ -39,6 +39,14 @@ func OfName(st *fsm.State, n lease.Status) User {
 	return u
 }
 
+// CountsAsBot reports whether a user is left out where the people of a team are counted, as in a roll. A mark that the
+// user has set does not count while they have a push address, even that of an earlier push server, because a person
+// may have run a bot with their own key.
+func CountsAsBot(st *fsm.State, who id.Identity) bool {
+	b, isBot := st.Bots().Get(who)
+	return isBot && (b.Marked || st.Profiles().Of(who).PushTopic == "")
+}
+
 // Person is the whois record of a nickname, with the details that other users may see about its owner.
 type Person struct {
 	User

@@ -18,6 +18,7 @@ import (
 	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/pushtopic"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
@@ -126,7 +127,7 @@ func teamMemberToJSON(s *fsm.State, name lease.Name, pushURL string) teamMemberJ
 	m := teamMemberJSON{
 		Nick: name.Display, Identity: who, Connected: s.Lease().Present(who), Push: profile.Off, LogsInWith: []string{}, Operator: s.IsOperator(who),
 	}
-	_, m.Bot = s.Bots().Get(who)
+	m.Bot = record.CountsAsBot(s, who)
 	switch person, _ := s.People().Get(who); {
 	case m.Connected:
 		m.LastLogin = timestamp(s.Clock())

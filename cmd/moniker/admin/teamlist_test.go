@@ -31,6 +31,7 @@ func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 	for _, name := range []string{"ben", "dan", "eve"} {
 		f.mustApply(inc3, fsm.Detach{Session: logIn(name, fsm.ForUser, fsm.SetPush{Value: "on", Topic: "secret"}.By)})
 	}
+	f.mustApply(inc3, fsm.Detach{Session: logIn("ben", fsm.ForUser, fsm.SetBot{Bot: true}.By)}) // ben has push, so he is no bot
 	f.advanceTime(50 * time.Hour)
 	f.mustApply(inc3, fsm.Detach{Session: logIn("cron", fsm.ForCommand, fsm.SetBot{Bot: true}.By)})
 	f.advanceTime(time.Minute)

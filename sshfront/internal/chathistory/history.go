@@ -47,6 +47,9 @@ type Reader struct {
 
 	Ignored bool // include the messages and reactions of ignored users
 
+	// OpenRooms lets the user read open rooms without being a member. The caller must not show the texts.
+	OpenRooms bool
+
 	// Versions makes the reader fetch all rows from the archive, because only the archive records which event last
 	// changed a message. If a read falls back to memory, each row's Version equals its ID, and the read reports
 	// Unavailable.
@@ -132,6 +135,16 @@ func Messages(rows []archival.Row) []history.Message {
 	return all
 }
 
+// readable returns the span of a place's history, and reports whether the user may read it.
+func (r Reader) readable(st *fsm.State, place string) (archival.Span, bool) {
+	span, may := st.Readable(r.Who, place)
+	if !may && r.OpenRooms {
+		row, exists := st.Rooms().Room(place)
+		may = exists && !row.Private
+	}
+	return span, may
+}
+
 // filterReadable removes the rows that the user may not read according to the newest state. If a room was recreated
 // during the read, the rows of the earlier room are removed too.
 func (r Reader) filterReadable(p page) page {
@@ -143,7 +156,7 @@ func (r Reader) filterReadable(p page) page {
 				prefs.Ignores = nil
 			}
 			for _, row := range some {
-				if span, may := st.Readable(r.Who, row.Place); may && row.ID.After(span.After) && !prefs.Ignoring(row.From) {
+				if span, may := r.readable(st, row.Place); may && row.ID.After(span.After) && !prefs.Ignoring(row.From) {
 					row.Reactions = VisibleReactions(row.Reactions, prefs)
 					rows = append(rows, row)
 				}

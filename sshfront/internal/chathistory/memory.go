@@ -61,7 +61,7 @@ func (r Reader) newMemoryView(q archival.Query) *memoryView {
 	for some := range slices.Chunk(slices.CompactFunc(asked, func(a, b archival.Span) bool { return a.Place == b.Place }), itemsPerLock) {
 		r.View(func(st *fsm.State) {
 			for _, s := range some {
-				if readable, may := st.Readable(r.Who, s.Place); may {
+				if readable, may := r.readable(st, s.Place); may {
 					v.addSpan(st, archival.Span{Place: s.Place, After: s.After.Max(readable.After)})
 				}
 			}

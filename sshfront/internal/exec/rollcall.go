@@ -17,9 +17,9 @@ import (
 )
 
 const rollcallHelp = `A colleague has answered a call (@all) after reacting to it, writing in ROOM, or
-joining or writing in a room of yours that the call names. ID is the call's id
-from send --json. Without it, your own call of the last hour counts, or else the
-newest. The exit status is 1 if a user is missing.`
+joining or writing in a room that the call names, if it is open or yours. ID is
+the call's id from send --json. Without it, your own call of the last hour
+counts, or else the newest. The exit status is 1 if a user is missing.`
 
 // rollRecord is the JSON form of a roll. The ID, the time and the author are those of the call.
 type rollRecord struct {

@@ -207,6 +207,35 @@ func TestRollCountsOnlyRoomThatCallNames(t *testing.T) {
 	}
 }
 
+func TestRollCountsNamedRoomOfOthersOnlyIfOpen(t *testing.T) {
+	withCall(t, "@all 去#数据库集合", func(f *fronttest.Fixture, _ id.Event) {
+		f.JoinRoom("bob", "数据库")
+		f.JoinRoom("carol", "数据库")
+		f.Post("carol", "数据库", "here")
+		f.ApplyAsUser("carol", fsm.Part{Room: "#数据库"})
+		f.RunCommand("rollcall ops").AssertExited(0, "^2 of 2")
+
+		f.JoinRoom("bob", "数据库集合")
+		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#数据库集合", On: true})
+		f.RunCommand("rollcall ops").AssertExited(0, "^2 of 2") // A longer name must not reveal its private room.
+
+		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#数据库", On: true})
+		f.ApplyAsUser("bob", fsm.Invite{Room: "#数据库", Who: testkey.ID("alice")})
+		f.RunCommand("rollcall ops").AssertExited(1, `^0 of 2 .* Missing: bob, carol\.$`)
+	})
+}
+
+func TestRollKeepsSelfMarkedBotWithPush(t *testing.T) {
+	withCall(t, "@all", func(f *fronttest.Fixture, _ id.Event) {
+		f.ApplyAsUser("carol", fsm.SetBot{Bot: true})
+		f.RunCommand("rollcall ops").AssertExited(1, `Missing: bob\.$`)
+		f.ApplyAsUser("carol", fsm.SetPush{Value: "on", Topic: "topic-of-carol"})
+		f.RunCommand("rollcall ops").AssertExited(1, `Missing: bob, carol\.$`)
+		f.ApplyAdmin(fsm.MarkBot{Who: testkey.ID("carol"), Bot: true})
+		f.RunCommand("rollcall ops").AssertExited(1, `Missing: bob\.$`)
+	})
+}
+
 func TestRollcallStopsReadingAtItsLimit(t *testing.T) {
 	long.Only(t, "it posts 40 MiB")
 	withCall(t, "@all", func(f *fronttest.Fixture, call id.Event) {

@@ -84,7 +84,7 @@ func (a Actor) memberNickMatcher() func(name string) bool {
 // mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
 // each of their nicknames that occurs in the text. It omits the members if there are too many.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
-	addressed := addressedNames(m.Text)
+	addressed := addressedNames(m.Text, maxAddressed)
 	text := render.Fold(m.Text) // outside the lock
 	inText := func(name string) bool { return strings.Contains(text, render.Fold(name)) }
 	a.View(func(st *fsm.State) {
@@ -121,12 +121,13 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	return all
 }
 
-// addressedNames returns the possible nicknames in a leading "alice, bob:" prefix and after each @ in the text.
-func addressedNames(text string) (all []lease.Nick) {
+// addressedNames returns the possible nicknames in a leading "alice, bob:" prefix and after each @ in the text. It
+// tries at most limit spellings.
+func addressedNames(text string, limit int) (all []lease.Nick) {
 	tried := 0
 	try := func(word string) {
 		tried++
-		if tried > maxAddressed {
+		if tried > limit {
 			return
 		}
 		if n, err := nick.Parse(word); err == nil {

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,17 +22,23 @@ const RollCommand = "rollcall"
 const (
 	ownCallAge  = id.Hour  // for this long, the asker's own call takes precedence over newer calls
 	maxRollWork = 32 << 20 // limits the messages after a call that are read, in bytes as counted by Message.Cost
+
+	// maxRoomCandidates limits the spellings in a call that are looked up as rooms. In Chinese, each letter after a #
+	// adds one.
+	maxRoomCandidates = 1024
 )
 
-// Roll says who has answered a call. It is computed from what the asker may see, so nothing is stored for it. It does
-// not use logins or read positions, because reconnect loops, cron jobs and direct messages change those while the user
-// is absent. It disregards the asker's ignore list.
+// Roll says who has answered a call. It is computed from the asker's rooms and the open rooms, so nothing is stored for
+// it. It does not use logins or read positions, because reconnect loops, cron jobs and direct messages change those
+// while the user is absent. It disregards the asker's ignore list.
 type Roll struct {
 	Room              string
 	Call              history.Message
 	Answered, Missing []string // sorted nicknames
 
 	Incomplete *lang.Phrase // why Missing may have users who have answered; nil if all messages were read
+
+	suggestsCall bool // the asker is at a terminal, and /call would alert one of the missing users
 }
 
 // Text returns the lines that show the roll. The clock formats the time of the call.
@@ -43,6 +50,9 @@ func (r Roll) Text(l lang.Lang, clock func(id.Wall) string) string {
 	}
 	if r.Incomplete != nil {
 		text += "\n" + r.Incomplete.In(l)
+	}
+	if r.suggestsCall {
+		text += "\n" + l.Text("To ring one of them again: /call NAME TEXT")
 	}
 	return text
 }
@@ -57,7 +67,7 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 	if err != nil {
 		return Roll{}, err
 	}
-	named := a.ownRoomsNamedIn(call.Text)
+	named := a.roomsNamedIn(call.Text)
 	wrote, incomplete := a.findAuthorsAfter(call.ID, append([]string{a.Place}, named...))
 	joinable := named
 	if a.RoomProperties().Private {
@@ -71,6 +81,7 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 			r.Answered = append(r.Answered, bestKnownNick(st, who))
 		} else {
 			r.Missing = append(r.Missing, bestKnownNick(st, who))
+			r.suggestsCall = r.suggestsCall || (a.Kind.IsTerminal() && a.wouldRing(st, who))
 		}
 	})
 	slices.Sort(r.Answered)
@@ -79,6 +90,11 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 		r.Incomplete = incomplete
 	}
 	return r, nil
+}
+
+// wouldRing reports whether a call from the actor in a direct message would alert another user.
+func (a Actor) wouldRing(st *fsm.State, who id.Identity) bool {
+	return who != a.Who && st.MayCallUser().Code == fsm.OK && a.isAlertedByCall(st, room.Conversation(a.Who, who), who)
 }
 
 // checkMayAskForRoll admits the users who may call the actor's room, because a roll lists its offline members. The
@@ -148,15 +164,23 @@ func (a Actor) findNewestCall() (history.Message, error) {
 // roomSignsAsMentions lets the search for mentions, which knows the word boundaries of each script, find room names.
 var roomSignsAsMentions = strings.NewReplacer("#", "@", "＃", "@", "@", "#", "＠", "#")
 
-// ownRoomsNamedIn returns those of the actor's rooms that a text names with their #.
-func (a Actor) ownRoomsNamedIn(text string) (named []string) {
+// roomsNamedIn returns the rooms that a text names with their #. It treats a private room that the actor is not in like
+// a room that does not exist.
+func (a Actor) roomsNamedIn(text string) (named []string) {
 	text = roomSignsAsMentions.Replace(text)
-	own := fsm.Query(a.View, func(st *fsm.State) []string { return st.Rooms().Of(a.Who) })
-	isOwn := func(name string) bool { return slices.Contains(own, "#"+name) }
-	for _, name := range own {
-		search := render.MentionSearch{Name: strings.TrimPrefix(name, "#"), NeedsSign: true}
-		if search.In(text, true, isOwn) {
-			named = append(named, name)
+	candidates := addressedNames(text, maxRoomCandidates)
+	known := map[string]bool{} // by name without the #
+	a.View(func(st *fsm.State) {
+		for _, n := range candidates {
+			if r, exists := st.Rooms().Room("#" + n.Key); exists && (!r.Private || st.Rooms().In(r.Name, a.Who)) {
+				known[n.Key] = true
+			}
+		}
+	})
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		search := render.MentionSearch{Name: name, NeedsSign: true}
+		if search.In(text, true, func(longer string) bool { return known[longer] }) {
+			named = append(named, "#"+name)
 		}
 	}
 	return named
@@ -166,7 +190,9 @@ func (a Actor) ownRoomsNamedIn(text string) (named []string) {
 // read all those messages, it also returns the reason.
 func (a Actor) findAuthorsAfter(after id.Event, rooms []string) (authors map[id.Identity]bool, incomplete *lang.Phrase) {
 	authors = map[id.Identity]bool{}
-	cursor := a.readerWithIgnored().Open(chathistory.Query{
+	reader := a.readerWithIgnored()
+	reader.OpenRooms = true
+	cursor := reader.Open(chathistory.Query{
 		Places: chathistory.FullHistorySpans(rooms...), After: after, Forward: true, Match: chathistory.IsNotDeleted,
 		Filter: func(row *archival.Row) bool {
 			authors[row.From] = true

@@ -7,7 +7,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/bot"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // withOwnCall runs a test in which alice has typed a call in #ops, and the team's other members are bob and carol.
@@ -92,4 +94,64 @@ func TestBotThatOffersRollcallLeavesOtherWaysToRoll(t *testing.T) {
 		f.Wait(2 * time.Minute)
 		alice.AssertShown("Missing: carol")
 	})
+}
+
+func TestRollSuggestsCallOnlyAtTerminalAndIfItRings(t *testing.T) {
+	for _, c := range []struct {
+		name, iface string
+		change      func(*fronttest.Fixture)
+		suggests    bool
+	}{
+		{"connected", "terminal", func(*fronttest.Fixture) {}, true},
+		{"program", "ssh -T", func(*fronttest.Fixture) {}, false},
+		{"nothing alerts her", "terminal", func(f *fronttest.Fixture) { f.ApplyAsUser("carol", fsm.SetAway{Away: true}) }, false},
+		{"all have answered", "terminal", func(f *fronttest.Fixture) { f.Post("carol", "ops", "here") }, false},
+		{"open server", "terminal", func(f *fronttest.Fixture) {
+			f.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
+			f.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 0))
+		}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withOwnCall(t, c.iface, func(f *fronttest.Fixture, alice *fronttest.Client) {
+				f.Post("bob", "ops", "coming")
+				c.change(f)
+				alice.Do(fronttest.CanPost, "/rollcall")
+				alice.AssertShown("have answered alice's call")
+				f.AssertEqual("suggests /call", strings.Contains(alice.Text(), "Missing: carol. To ring one of them again: /call NAME TEXT"), c.suggests)
+				f.AssertEqual("names /call", strings.Contains(alice.Text(), "/call NAME"), c.suggests)
+			})
+		})
+	}
+}
+
+func TestOnlyLoginAtTerminalRemovesMarkThatProgramHasSet(t *testing.T) {
+	mark := fsm.SetBot{Bot: true}
+	for _, c := range []struct {
+		name, iface       string
+		offer             fsm.SetBot
+		byOperator, stays bool
+	}{
+		{name: "terminal", iface: "terminal", offer: mark},
+		{name: "moniker chat", iface: "moniker chat", offer: mark},
+		{name: "pipe", iface: "ssh -T", offer: mark, stays: true},
+		{name: "bridge", iface: "bot for a person", offer: mark, stays: true},
+		{name: "operator's mark", iface: "terminal", offer: mark, byOperator: true, stays: true},
+		{name: "commands", iface: "terminal", offer: fsm.SetBot{Bot: true, Commands: []bot.Command{{Name: "deploy"}}}, stays: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+				f.OtherSessions["alice"], _ = f.Attach("alice")
+				f.ApplyAsUser("alice", c.offer)
+				if c.byOperator {
+					f.ApplyAdmin(fsm.MarkBot{Who: testkey.ID("alice"), Bot: true})
+				}
+				alice := f.Open(fronttest.InterfaceByName(c.iface), f.MustDial(), "ops")
+				f.Cluster.N1.View(func(st *fsm.State) {
+					_, isBot := st.Bots().Get(testkey.ID("alice"))
+					f.AssertEqual("is a bot", isBot, c.stays)
+				})
+				f.AssertEqual("is told", strings.Contains(alice.Text(), "You no longer count as a bot"), !c.stays)
+			})
+		})
+	}
 }

@@ -195,8 +195,6 @@ func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
 		return false, "undone by " + d.undoneBy
 	case !d.room.members[asker] && d.room.private:
 		return false, "asker is not in the private room"
-	case !d.room.members[asker]:
-		return false, "asker is not in the open room"
 	case d.kind == deedMessage && d.room.keepsNothing:
 		return false, "room keeps nothing"
 	case d.kind == deedJoin && d.room.isPermanent() && !m.wasMemberBefore(d, call.room):
@@ -306,12 +304,13 @@ func (m *rollModel) isIncomplete(call *deed) (may, must bool) {
 	return may, must
 }
 
-// visibleTo returns a copy of the model without the rooms that a user is not in, and without the deeds in those rooms.
+// visibleTo returns a copy of the model without the private rooms that a user is not in, and without their deeds.
 func (m *rollModel) visibleTo(u *modelUser) *rollModel {
+	isHidden := func(r *modelRoom) bool { return r.private && !r.members[u] }
 	visible := *m
 	visible.rooms = maps.Clone(m.rooms)
-	maps.DeleteFunc(visible.rooms, func(_ string, r *modelRoom) bool { return !r.members[u] })
-	visible.deeds = m.findDeeds(func(d *deed) bool { return d.room != nil && d.room.members[u] })
+	maps.DeleteFunc(visible.rooms, func(_ string, r *modelRoom) bool { return isHidden(r) })
+	visible.deeds = m.findDeeds(func(d *deed) bool { return d.room != nil && !isHidden(d.room) })
 	return &visible
 }
 

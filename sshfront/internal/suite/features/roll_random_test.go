@@ -23,7 +23,7 @@ const rollSteps = 400
 
 // TestRollMatchesModel lets users act at random, and compares the rolls that they ask for with a model. The model
 // records the commands that the cluster has accepted, and never reads the cluster's state. The test also checks that a
-// roll and a refusal reveal nothing about a room that the asker is not in.
+// roll and a refusal reveal nothing about a private room that the asker is not in.
 func TestRollMatchesModel(t *testing.T) {
 	seeds := long.Size(1, 12, 60)
 	covered := map[string]int{}
@@ -76,6 +76,7 @@ var rollCases = []string{
 	"answered: reaction, ignored by the asker", "answered: message in the call's room, ignored by the asker",
 	"answered: reaction, call not in memory", "answered: message in the call's room, answer not in memory",
 	"answered: message in a named room, answer not in memory", "answered: message in a named room, has left it",
+	"answered: message in a named room, asker is not in it", "answered: join of a named room, asker is not in it",
 	"answered: before a rename", "answered: in a room that an edit named", "answered: join after an earlier part",
 
 	"missing: login", "missing: read", "missing: DM", "missing: acted before the call", "missing: edit of an older message",
@@ -83,7 +84,7 @@ var rollCases = []string{
 	"missing: automatic join of the lobby", "missing: automatic join of a default room",
 	"missing: join that may have been automatic",
 	"missing: room is not named", "missing: room's name is similar", "missing: room was named before an edit",
-	"missing: asker is not in the open room", "missing: asker is not in the private room",
+	"missing: asker is not in the private room",
 	"missing: room keeps nothing", "missing: undone by a deletion", "missing: undone by a clear",
 	"missing: undone by an erasure", "missing: undone by a part", "missing: undone by a kick",
 	"missing: undone by a room ban", "missing: undone by a removal", "missing: undone by the room's end",
@@ -262,6 +263,7 @@ func (s *rollScenario) countCases(asker *modelUser, call *deed) {
 			countIf(!s.isInMemory(call), rule+", call not in memory")
 			countIf(d.kind == deedMessage && !s.isInMemory(d), rule+", answer not in memory")
 			countIf(!d.room.members[u], rule+", has left it")
+			countIf(!d.room.members[asker], rule+", asker is not in it")
 			countIf(u.renamed > d.number, "answered: before a rename")
 			countIf(d.room != call.room && !slices.Contains(call.firstNames, d.room.name), "answered: in a room that an edit named")
 			countIf(d.kind == deedJoin && len(parts) > 0, "answered: join after an earlier part")
