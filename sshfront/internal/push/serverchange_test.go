@@ -1,12 +1,16 @@
 package push_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/profile"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/pushtopic"
 )
@@ -71,6 +75,38 @@ func TestSetPushReplacesOnlyAddressOfOtherServer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailedReplacementOfAddressSaysThatPushIsOff(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.subscribeAtOtherServer()
+		for i := range 20 {
+			f.subscribe(fmt.Sprint("user", i), "on")
+		}
+		alice := f.server.LogIn("alice")
+		f.Cluster.Set(setting.LimitPeopleBytes, 16<<10) // the state machine then deletes topics, but stores none
+		alice.Type("/set push on\r")
+		alice.WaitForText("Your old push address is deleted, so push is off. To try again: /set push on")
+	})
+}
+
+func TestSetDoesNotDescribePushesThatHaveStopped(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		assertRow := func(s *fronttest.Server, want string) {
+			f.Helper()
+			pipe := s.LogInWithKey("alice", "alice", false)
+			pipe.Type("/set\n/quit\n")
+			pipe.WaitExit()
+			if out := pipe.Out.String(); !strings.Contains(out, "push      text       "+want) {
+				f.Errorf("want %q in\n%s", want, out)
+			}
+		}
+		assertRow(f.server, "your phone shows the text")
+		assertRow(fronttest.StartServer(f.T, f.Cluster.N2, nil), "n2 sends nothing to your phone")
+		alice := string(testkey.ID("alice"))
+		f.ApplyAdmin(fsm.Ban{What: ban.Out, Subject: alice}, fsm.Unban{What: ban.Out, Subject: alice})
+		assertRow(f.server, "your phone needs a new address: /set push text")
+	})
 }
 
 func TestNotifyTestHasPriorityOfCall(t *testing.T) {
