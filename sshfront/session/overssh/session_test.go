@@ -322,9 +322,7 @@ func TestRenameOnOneTerminalKeepsOldNicknameOnOther(t *testing.T) {
 
 func TestJoinAndPartSwitchRoomsAndAreAnnounced(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice, bob := h.LogIn("alice"), h.LogIn("bob")
-	alice.WaitForText("#lobby alice> ")
-	bob.WaitForText("#lobby bob> ")
+	alice, bob := h.LogInToLobby("alice"), h.LogInToLobby("bob")
 	alice.Type("/join ops\rfirst\r")
 	alice.WaitForText("#ops on n1. Here: alice.")
 	alice.WaitForText("alice  first")
@@ -336,7 +334,7 @@ func TestJoinAndPartSwitchRoomsAndAreAnnounced(t *testing.T) {
 	alice.WaitForText("--  bob joined")
 	bob.AssertNotShown("lobby  first")
 	bob.Type("/part\r")
-	bob.WaitForText("#lobby on n1. Here: alice, bob.")
+	bob.WaitForText("Back in #lobby.")
 	alice.WaitForText("--  bob joined and left")
 	bob.Type("/names #ops\r")
 	bob.WaitForText("You are not in #ops.")
