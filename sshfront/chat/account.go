@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 // accountCommands returns the commands that manage the user's own nickname, keys and settings.
@@ -49,7 +50,7 @@ func accountCommands() []Command {
 			Synonyms: []string{"unaway"},
 		},
 		{
-			Name: "register", helpMentionsExpiry: true,
+			Name: "register", helpMentionsExpiry: true, isUseless: isOnTeamServer,
 			Help: "reserve your nickname for {registration.ttl} after you last used it, instead of {lease.grace}, so that others " +
 				"can send you direct messages while you are offline",
 			HelpIfRegistering: "reserve your nickname for {registration.ttl} after you last used it. This server does that when " +
@@ -57,13 +58,13 @@ func accountCommands() []Command {
 			Run: func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(true)) },
 		},
 		{
-			Name: "unregister", helpMentionsExpiry: true,
+			Name: "unregister", helpMentionsExpiry: true, isUseless: isOnTeamServer,
 			Help:              "end the registration of your nickname. It is then kept for {lease.grace} after you leave",
 			HelpIfRegistering: "end the registration of your nickname until your next login. It is then kept for {lease.grace} after you leave",
 			Run:               func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(false)) },
 		},
 		{
-			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true,
+			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true, isUseless: isOnTeamServer,
 			Help: "give up a nickname of yours that no terminal uses: one that you left, or registered. Without NAME, leave " +
 				"and give up the one that you use",
 			Run:      runRelease,
@@ -73,6 +74,8 @@ func accountCommands() []Command {
 			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true, takesKeyCode: true,
 			Help: "list, add or remove the SSH keys with which you log in. add: get a code for another device. CODE: enter that " +
 				"code there. remove: lock out one of your keys. The start of its fingerprint is enough",
+			helpOnTeamServer: lang.New("list or remove the SSH keys with which you log in. On this server, only an operator adds keys. " +
+				"remove: lock out one of your keys. The start of its fingerprint is enough"),
 			Run:      runSlashKey,
 			Complete: completeKey,
 		},
@@ -120,6 +123,11 @@ func runNick(c Call) Outcome {
 // isAutoRegistrationEnabled reports whether the cluster registers nicknames at login.
 func isAutoRegistrationEnabled(c Call) bool {
 	return fsm.Query(c.View, (*fsm.State).RegistersNames)
+}
+
+// isOnTeamServer reports whether the caller is a team member on a server with an allowlist.
+func isOnTeamServer(c Call) bool {
+	return fsm.Query(c.View, func(st *fsm.State) bool { return texts.IsOnTeamServer(st, c.Who) })
 }
 
 func runRelease(c Call) Outcome {

@@ -32,7 +32,7 @@ func Complete(before, word string, c Call) []Candidate {
 		word = "/" + name
 	}
 	if before == "" && Parse(word).Command {
-		builtIn := completeCommandName("", word)
+		builtIn := completeCommandName(c, "", word)
 		ofBots := slices.DeleteFunc(completeBotCommand(c, word), func(name string) bool { return slices.Contains(builtIn, name) })
 		return toCandidates(append(builtIn, ofBots...), " ")
 	}
@@ -58,14 +58,14 @@ func toCandidates(words []string, after string) []Candidate {
 }
 
 // completeCommandName completes a built-in command name, with or without the leading slash.
-func completeCommandName(before, word string) (found []string) {
+func completeCommandName(c Call, before, word string) (found []string) {
 	name, slash := strings.CutPrefix(word, "/")
 	if before != "" {
 		return nil
 	}
 	for _, cmd := range commandTable {
 		switch {
-		case !strings.HasPrefix(cmd.Name, strings.ToLower(name)):
+		case !strings.HasPrefix(cmd.Name, strings.ToLower(name)) || !cmd.isOfferedTo(c):
 		case slash:
 			found = append(found, "/"+cmd.Name)
 		default:

@@ -19,6 +19,7 @@ func (w *testCluster) complete(name, line string) string {
 
 func TestComplete(t *testing.T) {
 	w := newTestCluster(t, 1)
+	w.setSetting(setting.Forget, 1)
 	for _, name := range []string{"me", "alice", "Alan", "albert", "bob", "carol", "away"} {
 		w.connect(name, 1)
 	}

@@ -53,7 +53,7 @@ func infoCommands() []Command {
 			Help:  "list the commands, explain COMMAND, or list the keyboard shortcuts. /help call and /help push explain how to reach phones",
 			Run:   runHelp,
 			Complete: func(c Call, before, word string) []string {
-				found := completeCommandName(before, word)
+				found := completeCommandName(c, before, word)
 				switch {
 				case before != "" || word == "":
 				case word[0] == '/':

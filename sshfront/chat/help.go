@@ -111,7 +111,9 @@ func helpOverview(c Call) string {
 	for _, t := range helpTopics {
 		var names []string
 		for _, cmd := range t.commands {
-			names = append(names, "/"+cmd.Name)
+			if cmd.isOfferedTo(c) {
+				names = append(names, "/"+cmd.Name)
+			}
 		}
 		rows = append(rows, wrapItems(c.Width, column, padRight(column, t.name.In(c.Lang)), names, " "))
 	}
@@ -132,6 +134,9 @@ func commandHelp(c Call, cmd Command) string {
 		text = cmd.HelpIfRegistering
 	}
 	text = expandSettings(c, c.Lang.Lookup(text))
+	if cmd.helpOnTeamServer != nil && isOnTeamServer(c) {
+		text = cmd.helpOnTeamServer.In(c.Lang)
+	}
 	if cmd.helpMentionsExpiry && c.actor().HasTeamName() {
 		text = c.Lang.Text("%s. But %s is your nickname in the team, which does not expire and cannot be given up", text, c.Nick.Display)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 
@@ -14,11 +15,72 @@ import (
 func TestEveryCommandIsListedAndExplained(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
+	w.setSetting(setting.Forget, 1)
 	list := strings.Fields(w.run("alice", "/help").Answer)
 	for _, cmd := range Commands() {
 		got := w.run("alice", "/help /"+cmd.Name)
 		if cmd.Help == "" || cmd.Run == nil || !strings.HasPrefix(got.Answer, "/"+cmd.Name) || got.Refused || !slices.Contains(list, "/"+cmd.Name) {
 			t.Errorf("%s: %+v", cmd.Name, got)
+		}
+	}
+}
+
+// newTeamServer returns a server with an allowlist, on which alice is a team member and vera is only listed.
+func newTeamServer(t *testing.T) *testCluster {
+	w := newTestCluster(t, 1)
+	for _, name := range []string{"alice", "vera"} {
+		w.connect(name, 1)
+		w.mustApply(w.incs[0], fsm.Allow{Identity: identityOf(name)})
+	}
+	w.mustApply(w.incs[0], fsm.JoinTeam{Nick: mustParseNick(t, "alice"), Owner: identityOf("alice")})
+	w.setSetting(setting.Allowlist, 1)
+	return w
+}
+
+func TestUselessCommandsAreExplainedButNotOffered(t *testing.T) {
+	w := newTeamServer(t)
+	check := func(name, want string) {
+		t.Helper()
+		list := strings.Fields(w.run(name, "/help").Answer)
+		var hidden []string
+		for _, cmd := range Commands() {
+			slash := "/" + cmd.Name
+			isListed := slices.Contains(list, slash)
+			if !isListed {
+				hidden = append(hidden, slash)
+			}
+			if completions := w.complete(name, slash); strings.Contains(completions, slash+" ") != isListed {
+				t.Errorf("%s: %s completes to %q", name, slash, completions)
+			}
+			if got := w.run(name, "/help "+cmd.Name); got.Refused {
+				t.Errorf("%s: /help %s: %s", name, cmd.Name, got.Answer)
+			}
+		}
+		if got := strings.Join(hidden, " "); got != want {
+			t.Errorf("/help hides %q from %s, want %q", got, name, want)
+		}
+	}
+	check("alice", "/register /unregister /release /forget /registered")
+	check("vera", "/forget")
+	w.wantAnswer("alice", "/register", "alice is your nickname in the team, and does not expire.")
+	w.setSetting(setting.Forget, 1)
+	w.setSetting(setting.Allowlist, 0)
+	check("alice", "")
+}
+
+func TestKeyAddIsAdvisedOnlyWhereItWorks(t *testing.T) {
+	w := newTeamServer(t)
+	for name, works := range map[string]bool{"alice": false, "vera": true} {
+		if got := w.run(name, "/key add"); got.Refused == works {
+			t.Errorf("%s: /key add: %+v", name, got)
+		}
+		for line, advice := range map[string]string{"/key": "/key add", "/key remove SHA256:": "/key add", "/help key": "add:"} {
+			if got := w.run(name, line).Answer; strings.Contains(got, advice) != works {
+				t.Errorf("%s: %s: %q", name, line, got)
+			}
+		}
+		if got := w.complete(name, "/key "); strings.Contains(got, "add") != works {
+			t.Errorf("%s: /key completes to %q", name, got)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func userKeys(c Call) (all []userKey) {
 func listKeys(c Call) Outcome {
 	all := userKeys(c)
 	if len(all) == 1 && all[0].certificates == "" {
-		return c.answerf("%s\nThis is your only key. To log in from another device as well: /key add", all[0].Print)
+		return c.answerf("%s\nThis is your only key. %s", all[0].Print, adviseOnAddingKey(c))
 	}
 	var rows []string
 	for _, k := range all {
@@ -124,20 +124,27 @@ func listKeys(c Call) Outcome {
 	return answer(c.staleStateWarning() + strings.Join(rows, "\n"))
 }
 
+// adviseOnAddingKey returns a sentence that says how the caller gets another key.
+func adviseOnAddingKey(c Call) string {
+	if isOnTeamServer(c) {
+		return c.Lang.Text("To log in from another device as well, send its .pub file to an operator.")
+	}
+	return c.Lang.Text("To log in from another device as well: /key add")
+}
+
 func addKey(c Call) Outcome {
 	code := keycode.New()
 	var proof keyring.Proof
-	var closed, ofTeam bool
+	var closed bool
 	c.View(func(st *fsm.State) {
 		proof = code.Proof(st.Cluster())
 		closed = st.Settings().Get(setting.Allowlist) == 1
-		_, ofTeam = st.TeamName(c.Who)
 	})
 	note := ""
 	if closed {
 		note = c.Lang.Text("This server has an allowlist, so an operator must add the new key. Send them the .pub file of the new device, "+
 			"for the team file or for: moniker admin key add %s KEY", c.Nick.Display)
-		if ofTeam { // a code is useless, because every allowlisted key already belongs to a user
+		if isOnTeamServer(c) { // a code is useless, because every allowlisted key already belongs to a user
 			return refuse(note)
 		}
 		note += "\n" + c.Lang.Text("Only a key that is on the allowlist already can use this code:") + "\n"
@@ -173,7 +180,7 @@ func removeKey(c Call, start string) Outcome {
 	case len(found) > 1:
 		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), texts.Shorten(start))
 	case len(all) == 1:
-		return c.refusef("This is your only key. Add another one before you remove it: /key add")
+		return c.refusef("This is your only key, so you cannot remove it. %s", adviseOnAddingKey(c))
 	case !found[0].unlisted && !slices.ContainsFunc(all, func(k userKey) bool { return !k.unlisted && k.Print != found[0].Print }):
 		return c.refusef("This is your only key on the allowlist. Without it you could not log in.")
 	}
@@ -196,6 +203,9 @@ func completeKey(c Call, before, word string) (found []string) {
 	options := []string{"add", "list", "remove"}
 	switch strings.ToLower(before) {
 	case "":
+		if isOnTeamServer(c) {
+			options = []string{"list", "remove"}
+		}
 	case "remove":
 		options = nil
 		for _, k := range userKeys(c) {

@@ -30,7 +30,7 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	}
 	one := string(identityOf("alice"))
 	wantReply("/key", one+"\nThis is your only key. To log in from another device as well: /key add")
-	wantReply("/key remove "+one, "This is your only key. Add another one before you remove it: /key add")
+	wantReply("/key remove "+one, "This is your only key, so you cannot remove it. To log in from another device as well: /key add")
 	got := w.runAndGetReply("alice", "/key add")
 	code := extractPairingCode(t, got)
 	if want := "  " + code.String() + "\nConnect from the new device within 10 min, and enter this code as the nickname or " +

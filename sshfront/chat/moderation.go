@@ -72,7 +72,7 @@ func moderationCommands() []Command {
 			Synonyms: []string{"retention"},
 		},
 		{
-			Name: "registered", Usage: "[off]",
+			Name: "registered", Usage: "[off]", isUseless: isOnTeamServer,
 			Help: "let only users with a registered nickname enter this room and write in it. /registered off ends that",
 			Run:  setRegisteredOnly,
 		},

@@ -53,7 +53,7 @@ func checkOutput(t *testing.T, shown string, texts ...string) {
 }
 
 func TestResumeListsMissedMentionsAndDirectMessages(t *testing.T) {
-	for _, after := range []int{0, 300} {
+	for after, listed := range map[int]string{0: "2", 300: "3"} { // A mention that is still on the screen is not listed.
 		withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 			alice.session.StandStillSince(time.Now())
 			synctest.Wait()
@@ -66,7 +66,7 @@ func TestResumeListsMissedMentionsAndDirectMessages(t *testing.T) {
 			r.postFiller("#ops", after)
 			alice.session.GoOn()
 			checkOutput(t, alice.lastRows(8), "alice: elsewhere", "alice: here", "[bob]  in private", "#lobby 31>", "@bob 1")
-			checkOutput(t, alice.out.String(), "!classified", "-- 3 messages for you; /mentions")
+			checkOutput(t, alice.out.String(), "!classified", "-- "+listed+" messages for you; /mentions")
 		})
 	}
 }

@@ -197,20 +197,26 @@ func (s *Screen) ShowMessage(m *Message) {
 	if s.above == nil {
 		s.above = s.shared.buffers.get()
 	}
+	m.Clock = s.timestampLine(m.At)
+	s.above = s.appendMessage(s.above, m)
+}
+
+// appendMessage appends the rows of a message, whose clock is set, to dst.
+func (s *Screen) appendMessage(dst []byte, m *Message) []byte {
 	sign := byte(' ')
 	if m.Mentioned {
 		sign = '>'
 	}
-	m.Clock = s.timestampLine(m.At)
 	s.style.Name, s.style.Words = m.Reader, m.Bold
 	if m.Fold && s.Kind.IsTerminal() {
-		s.above = render.Abridged(s.above, &s.style, m.Said, sign, m.Own, func(hidden int) string {
+		dst = render.Abridged(dst, &s.style, m.Said, sign, m.Own, func(hidden int) string {
 			return s.Text("%d more rows: /raw %s", hidden, record.ID(m.ID).String())
 		})
 	} else {
-		s.above = s.shared.renderCache.Message(s.above, &s.style, m.Said, sign, m.Own)
+		dst = s.shared.renderCache.Message(dst, &s.style, m.Said, sign, m.Own)
 	}
 	s.style.Words = nil
+	return dst
 }
 
 // RingBell rings the bell for a message from another user, if the settings allow it. addressed is true for a mention

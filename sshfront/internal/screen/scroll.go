@@ -1,6 +1,11 @@
 package screen
 
-import "bytes"
+import (
+	"bytes"
+
+	"moniker/sshfront/fsmtime"
+	"moniker/sshfront/render"
+)
 
 // Row is the sequence number of a row of terminal output. The zero Row counts as scrolled off the screen.
 type Row int64
@@ -42,6 +47,25 @@ func (s *Screen) IsRowVisible(r Row) bool { return !s.Kind.HasPrompt() || r > s.
 func (s *Screen) WillRowBeVisible(r Row, added int) bool {
 	s.countRows()
 	return s.IsRowVisible(r) && (!s.Kind.HasPrompt() || r > s.lastOffscreenRow()+Row(added))
+}
+
+// ResponseRows returns the number of rows that ShowResponse adds for a text.
+func (s *Screen) ResponseRows(text string) int {
+	if text == "" {
+		return 0
+	}
+	return s.Editor.Rows(render.Text(nil, s.style, text))
+}
+
+// MessageRows returns the maximum number of rows that ShowMessage adds for a message.
+func (s *Screen) MessageRows(m *Message) int {
+	clock, day := s.shared.renderCache.Stamp(&s.style, fsmtime.ToTime(m.At))
+	m.Clock = clock
+	rows := s.Editor.Rows(s.appendMessage(nil, m))
+	if day != s.day {
+		rows += 2 // A date may stand above the message, and another above the next one.
+	}
+	return rows
 }
 
 // countRows counts the finished lines that were added since its last call.

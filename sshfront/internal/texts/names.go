@@ -100,7 +100,8 @@ func (u User) ownershipHint(conflict lease.Status) string {
 	if conflict.Owner.Guest() {
 		return ""
 	}
-	if !u.Kind.HasPrompt() || u.Who.Guest() {
+	getsNoCode := fsm.Query(u.View, func(st *fsm.State) bool { return IsOnTeamServer(st, conflict.Owner) })
+	if !u.Kind.HasPrompt() || u.Who.Guest() || getsNoCode {
 		return "\n" + u.Lang.Text("If %s is you, connect with that key: ssh -i KEYFILE ...", conflict.Display)
 	}
 	return "\n" + u.Lang.Text("If %s is you, type /key add on your other device and enter the code here. Or use that key: ssh -i KEYFILE ...", conflict.Display)

@@ -49,6 +49,7 @@ func (k arrivalKind) isResume() bool { return k == arrivalResume || k == arrival
 type arrivalInfo struct {
 	onlineNicks     []string // nicknames of the connected users
 	largeRoomSize   int      // number of members if there are too many to list, otherwise zero
+	absentReaders   string   // names the readers of a private room who are not connected; may be ""
 	about           string   // description of the room, including its topic; may be ""
 	saysPrivate     bool     // the first row says that the room is private, and the description does not
 	motd            setting.Motd
@@ -107,12 +108,12 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.onlineNicks = chat.HereIn(l, st, place)
 			// Both lists come from one state, so that a user who is just connecting is in one of them.
 			user := ops.Actor{Who: who, View: func(f func(*fsm.State)) { f(st) }}
-			a.about = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
+			a.absentReaders = texts.AbsentReaders(l, user.PrivateRoomReaders(place), maxListedNicks)
 		}
 		if r, is := st.Rooms().Room(place); is {
 			a.saysPrivate = r.Private && a.largeRoomSize == 0 && t.screen.Kind.IsTerminal()
 			r.Private = r.Private && !a.saysPrivate
-			a.about = joinLines(a.about, chat.DescribeRoom(l, st, r, t.screen.Kind.IsTerminal()))
+			a.about = chat.DescribeRoom(l, st, r, t.screen.Kind.IsTerminal())
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
@@ -181,6 +182,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 	}
 	r.isPushOfferDue = t.isNewOrLongAbsent(before)
 	t.recordHeading(&a)
+	r.about = t.aboutBelowMessages(&a)
 	t.screen.ShowResponse(t.greeting(&a, before))
 	if len(a.unvisited) > 0 && t.screen.Kind.IsTerminal() {
 		t.screen.ShowResponse(t.screen.Text("You are also in %s. To switch: /join %s", texts.JoinWithAnd(t.screen.Prefs.Lang, a.unvisited), a.unvisited[0]))
@@ -209,7 +211,7 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
-		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.RoundedDuration(o.silent))
+		return s.Text("Welcome back, %s. Your terminal on %s: last heard %s ago.", name, o.node, texts.RoundedDuration(o.silent)) + "\n" + here
 	case len(a.others) == 1 && a.others[0].node != t.host.NodeName && s.Kind.IsTerminal(): // That node may have just failed.
 		return s.Text("Welcome back, %s. %s", name, here)
 	case len(a.others) == 1:
@@ -300,8 +302,10 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 	t.reading.Enter(t.Place, t.Room, id.Event{})
 	t.refreshPrivacy()
 	t.target.Lowest = id.Event{} // The reply key must not lead back out of an empty place.
-	t.screen.ShowResponse(t.headingAfterSwitch(&a))
+	heading, about := t.headingAfterSwitch(&a)
+	t.screen.ShowResponse(heading)
 	r := t.buildRecap(a.backlog, nil)
+	r.about = about
 	t.showRecap(r, lang.New("%s since you looked here last", r.countPhrase()), !t.reading.LastViewed(place).IsZero(), cause)
 	if partner == "" && r.newMessages[0].Name == place { // Even an empty room is marked as read, so that the next login starts in it.
 		t.reading.Printed(a.at.Event, cause)

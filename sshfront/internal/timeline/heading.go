@@ -9,16 +9,25 @@ import (
 	"moniker/sshfront/internal/texts"
 )
 
-// headingAfterSwitch returns the heading of the current place. A person gets a room's whole heading once for each
-// login, and again if its description or the readers of a private room have changed.
-func (t *Timeline) headingAfterSwitch(a *arrivalInfo) string {
+// headingAfterSwitch returns the texts that stand above and below the messages of the current place. A person gets
+// them whole once for each login, and again if the room's description or the readers of a private room have changed.
+func (t *Timeline) headingAfterSwitch(a *arrivalInfo) (heading, about string) {
 	switch {
 	case t.recordHeading(a) || !t.screen.Kind.IsTerminal():
-		return t.placeHeading(a)
+		return t.placeHeading(a), t.aboutBelowMessages(a)
 	case t.IsPrivate():
-		return t.screen.Text("Back in %s, which is private.", t.Place)
+		return t.screen.Text("Back in %s, which is private.", t.Place), ""
 	}
-	return t.screen.Text("Back in %s.", t.Place)
+	return t.screen.Text("Back in %s.", t.Place), ""
+}
+
+// aboutBelowMessages returns the room's description if it follows the messages. That is so on a screen, from which the
+// messages would scroll the topic. A program gets the description in the heading.
+func (t *Timeline) aboutBelowMessages(a *arrivalInfo) string {
+	if t.With != "" || !t.screen.Kind.IsTerminal() {
+		return ""
+	}
+	return a.about
 }
 
 // recordHeading remembers what the heading of the current place says, and reports whether that is news.
@@ -27,7 +36,7 @@ func (t *Timeline) recordHeading(a *arrivalInfo) bool {
 		return true
 	}
 	maps.DeleteFunc(t.headings, func(place string, _ uint32) bool { return !t.user.Access.Reads(place) })
-	facts := a.about
+	facts := a.absentReaders + a.about
 	if a.saysPrivate {
 		facts += strings.Join(a.onlineNicks, " ")
 	}
@@ -36,7 +45,7 @@ func (t *Timeline) recordHeading(a *arrivalInfo) bool {
 	return !known || t.headings[t.Place] != before
 }
 
-// placeHeading returns the text that lists the users in the current place and describes the room.
+// placeHeading returns the text that lists the users in the current place. For a program it also describes the room.
 func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	s := t.screen
 	place := t.Place
@@ -46,8 +55,12 @@ func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	if t.With != "" {
 		return s.Text("%s /query goes back to %s.", chat.Alone(t.CommandContext()), t.Room)
 	}
+	details := a.absentReaders
+	if !s.Kind.IsTerminal() {
+		details = joinLines(details, a.about)
+	}
 	if a.largeRoomSize > 0 {
-		return joinLines(s.Text("%s, which %s users are in. /names shows who is connected.", place, texts.FormatCount(a.largeRoomSize)), a.about)
+		return joinLines(s.Text("%s, which %s users are in. /names shows who is connected.", place, texts.FormatCount(a.largeRoomSize)), details)
 	}
 	names := strings.Join(a.onlineNicks[:min(len(a.onlineNicks), maxListedNicks)], s.Text(", "))
 	if more := len(a.onlineNicks) - maxListedNicks; more > 0 {
@@ -56,7 +69,7 @@ func (t *Timeline) placeHeading(a *arrivalInfo) string {
 	if a.saysPrivate {
 		place = s.Text("%s is private", place)
 	}
-	return joinLines(s.Text("%s. Here: %s.", place, names), a.about)
+	return joinLines(s.Text("%s. Here: %s.", place, names), details)
 }
 
 // joinLines joins two strings with a newline. The newline is omitted if either string is empty.

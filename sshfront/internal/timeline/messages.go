@@ -115,8 +115,32 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if !p.fresh && !t.user.Access.Reads(p.place) { // The feed reader has already checked access for a new message.
 		return
 	}
-	own, private := p.From == t.identity(), p.To != ""
+	own, private, elsewhere := p.From == t.identity(), p.To != "", p.place != t.Place
 	var m screen.Message // m is filled in place, because this code runs once per message and reader.
+	t.fillMessage(&m, p)
+	if private && !own && p.ID.After(t.LastDirectSender.At) {
+		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
+		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
+	}
+	if m.Mentioned || private {
+		rule := t.mentionRule()
+		p.forUser = rule.ClassifyWithMention(p.place, &p.Message, m.Mentioned) == mention.ForUser
+	}
+	if p.forUser {
+		p.row = t.screen.ShowTrackedMessage(&m)
+		t.Printed.recordMention(&p.Message)
+	} else {
+		t.screen.ShowMessage(&m)
+	}
+	t.recordLastShown(p)
+	if !own || m.Mentioned {
+		t.alerter.alert(p, m.Mentioned || private, elsewhere)
+	}
+}
+
+// fillMessage sets m to the form in which the screen shows p.
+func (t *Timeline) fillMessage(m *screen.Message, p *displayMessage) {
+	own, private, elsewhere := p.From == t.identity(), p.To != "", p.place != t.Place
 	m.Name = p.Nick
 	m.By = string(p.From)
 	m.At = p.Wall
@@ -147,29 +171,10 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	if private && p.Emote {
 		m.Text = "* " + p.Nick + " " + m.Text
 	}
-	elsewhere := p.place != t.Place
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
 	m.Private = t.screen.Kind.IsTerminal() && (private || (elsewhere && !isOpenRoom(t.host, p.place)))
-	if private && !own && p.ID.After(t.LastDirectSender.At) {
-		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
-		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
-	}
-	if m.Mentioned || private {
-		rule := t.mentionRule()
-		p.forUser = rule.ClassifyWithMention(p.place, &p.Message, m.Mentioned) == mention.ForUser
-	}
-	if p.forUser {
-		p.row = t.screen.ShowTrackedMessage(&m)
-		t.Printed.recordMention(&p.Message)
-	} else {
-		t.screen.ShowMessage(&m)
-	}
-	t.recordLastShown(p)
-	if !own || m.Mentioned {
-		t.alerter.alert(p, m.Mentioned || private, elsewhere)
-	}
 }
 
 func isOpenRoom(h *host.Host, place string) bool {

@@ -70,7 +70,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).WithReadPosition(t.Place, here)
 	}
 	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
-	// Only a resumed terminal needs a topic notice. After a login or a switch, the place's heading shows the topic.
+	// Only a resumed terminal needs a topic notice. After a login or a switch, the room's description shows the topic.
 	if topic := t.takeChangedTopic(); r.kind.isResume() {
 		c.topic = topic
 	}

@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -16,11 +15,10 @@ import (
 )
 
 const (
-	minRecap           = 20  // minimum number of messages shown on entering a place, even if fewer are new
-	minContext         = 3   // minimum number of already read messages shown above the new ones as context
-	busyPlaceThreshold = 5   // a place counts as busy if it has more than this many messages in the mention list
-	maxPrinted         = 200 // limit on the new messages printed for a place, and on the mention list
-	maxListedPlaces    = 5   // limit on the places named in one sentence
+	minRecap        = 20  // number of messages that are loaded on entering a place, even if fewer are new
+	minContext      = 3   // minimum number of already read messages shown above the new ones as context
+	maxPrinted      = 200 // limit on the new messages printed for a place, and on the mention list
+	maxListedPlaces = 5   // limit on the places named in one sentence
 )
 
 // recap is the part of a backlog that is printed. It consists of the latest messages of the place, followed by a list
@@ -38,6 +36,7 @@ type recap struct {
 
 	changed missedChanges
 	notes   []string      // notices shown after the messages
+	about   string        // the room's description, with which the recap ends so that it stays on the screen
 	forUser []mention.Hit // unread mentions and direct messages in the places that may be shown, and those of firstentry.go
 }
 
@@ -56,7 +55,8 @@ func (r *recap) missedNothing() bool {
 }
 
 // buildRecap selects the part of a backlog to show. Of the old messages that are already in the terminal's scrollback,
-// it repeats the last few, so that the rows above the prompt belong to the place. A program gets no message twice.
+// or were read before this login, it repeats the last few, so that the rows above the prompt belong to the place. A
+// program gets no message twice.
 func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 	rule := t.mentionRule()
 	r := recap{backlog: b, notes: notes, forUser: rule.Find(b.unread[:b.inView])}
@@ -74,9 +74,13 @@ func (t *Timeline) buildRecap(b backlog, notes []string) recap {
 		news = append(news, others...)
 		slices.SortFunc(news, byID)
 	}
+	seen := t.reading.LastViewed(here.Name)
+	if b.kind == arrivalLogin && t.screen.Kind.IsTerminal() && !b.firstEntry {
+		seen = seen.Max(here.Read)
+	}
 	for i, m := range b.before {
 		isContext := i >= len(b.before)-minContext && t.screen.Kind.IsTerminal()
-		if isContext || m.ID.After(t.reading.LastViewed(here.Name)) {
+		if isContext || m.ID.After(seen) {
 			r.lines = append(r.lines, displayMessage{place: here.Name, Message: m})
 		}
 	}
@@ -156,11 +160,13 @@ func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause
 	for _, text := range r.notes {
 		t.screen.ShowResponse(text)
 	}
-	hints := t.recapHints(&r)
-	listed := t.showRecapMentions(&r, len(hints))
-	for _, hint := range hints {
-		t.screen.ShowResponse(hint.In(t.screen.Prefs.Lang))
+	footer := ""
+	for _, hint := range t.recapHints(&r) {
+		footer = joinLines(footer, hint.In(t.screen.Prefs.Lang))
 	}
+	footer = joinLines(footer, r.about)
+	listed := t.showRecapMentions(&r, t.screen.ResponseRows(footer))
+	t.screen.ShowResponse(footer)
 	t.scheduleMentionSearch(r.unread[:r.inView], id.Event{})
 	t.recordPrinted(append(listed, r.lines...), cause)
 	if all := slices.Concat(r.before, here.Messages[max(0, len(here.Messages)-1):]); len(all) > 0 {
@@ -172,85 +178,8 @@ func (t *Timeline) showRecap(r recap, label *lang.Phrase, forceLabel bool, cause
 	t.reading.KeepRoomForNextLogin()
 }
 
-// showRecapMentions lists the messages addressed to the user below a recap, and returns the messages that it printed.
-// hints is the number of hint lines that will follow. The list is omitted if all its messages are already on the
-// screen and the hint lines will not scroll them away.
-func (t *Timeline) showRecapMentions(r *recap, hints int) []displayMessage {
-	const rowsOfHint, rowsOfPrompt = 4, 2
-	printed := map[id.Event]*displayMessage{}
-	for i := range r.lines {
-		printed[r.lines[i].ID] = &r.lines[i]
-	}
-	var list, held []mention.Hit
-	needed := false
-	for _, hit := range r.forUser {
-		switch line, private := printed[hit.ID], hit.To != ""; {
-		case r.kind == arrivalResume && !hit.ID.After(r.resumeAfter): // The previous node has already printed the message.
-			if hit.Place == t.Place || hit.ID.After(t.EventAtLastKey) {
-				t.recordUnasked(&displayMessage{place: hit.Place, Message: hit.Message, forUser: true})
-			}
-		case line != nil && (private || r.kind == arrivalResume || !t.screen.Kind.HasPrompt()): // Printing the message in the recap is enough.
-		case line != nil && t.reading.WasSeenAhead(line.ref()): // The user has already seen the message twice.
-		case private && hit.Place == t.Place && !r.kind.isResume(): // The message did not fit in the recap.
-			held = append(held, hit)
-		default:
-			list = append(list, hit)
-			needed = needed || line == nil || !t.screen.WillRowBeVisible(line.row, hints*rowsOfHint+rowsOfPrompt)
-		}
-	}
-	if !needed {
-		list = nil
-	}
-	list, rest := mention.SelectOldest(list, maxPrinted)
-	rest = slices.DeleteFunc(append(rest, held...), func(h mention.Hit) bool {
-		return printed[h.ID] != nil || t.reading.WasSeenAhead(chathistory.Ref{Place: h.Place, ID: h.ID})
-	})
-	return t.showMentionHits(list, rest, r.resumeAfter)
-}
-
-// showMentionHits prints the mentions in its first argument and returns the printed messages. The mentions in its
-// second argument are only counted, and those that are unread stay so. If ringAfter is not zero, messages newer than
-// ringAfter may ring the bell.
-func (t *Timeline) showMentionHits(list, rest []mention.Hit, ringAfter id.Event) (listed []displayMessage) {
-	for _, hit := range list {
-		listed = append(listed, displayMessage{place: hit.Place, Message: hit.Message, missed: !ringAfter.IsZero() && hit.ID.After(ringAfter)})
-	}
-	for _, hit := range rest {
-		t.reading.KeepUnread(hit.Place, hit.ID)
-	}
-	t.showMentionList(listed, len(rest))
-	return listed
-}
-
-// showMentionList prints a list of messages addressed to the user. more is the number of those that are not in the
-// list. Messages from busy places come first, so that they do not scroll the others off the screen.
-func (t *Timeline) showMentionList(list []displayMessage, more int) {
-	if len(list) > 0 {
-		t.screen.ShowMarker(t.screen.Text("for you"))
-	}
-	before := t.target
-	count := map[string]int{}
-	for i := range list {
-		count[list[i].place]++
-	}
-	slices.SortStableFunc(list, func(a, b displayMessage) int {
-		return cmp.Compare(max(count[b.place], busyPlaceThreshold), max(count[a.place], busyPlaceThreshold))
-	})
-	for i := range list {
-		list[i].listed = true
-		t.showMessage(&list[i])
-	}
-	t.restoreLastShown(before, list)
-	switch {
-	case more > 0:
-		t.screen.ShowMarker(t.screen.Text("%s for you not shown; /mentions", lang.Count(more, "message")))
-	case len(list) > 0:
-		t.screen.ShowMarker(t.screen.Text("%s for you; /mentions", lang.Count(len(list), "message")))
-	}
-}
-
-// recapHints returns notes about the messages that a recap omits, and the offer of push. The notes are printed last,
-// so that they stay on the screen.
+// recapHints returns notes about the messages that a recap omits, and the offer of push. The notes are printed below
+// all messages, so that they stay on the screen.
 func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 	if r.skipped > 0 {
 		all = append(all, lang.New("Skipped %s before the last %d: /history %s %d",

@@ -14,6 +14,7 @@
 //	backlog.go        finds the messages to show on arrival
 //	firstentry.go     adds the mentions from before the user joined a room
 //	recap.go          prints those messages
+//	mentionlist.go    lists the messages for the user that are not on the screen
 //	pushoffer.go      offers push to a team member who has it off
 //	read.go           reports printed messages and keys to package reading
 //	unlisted.go       finds mentions that were too many to print

@@ -8,10 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 const pushOffer = "To get calls on your phone"
@@ -24,6 +26,7 @@ func TestLatecomerMatchesGoldenScreens(t *testing.T) {
 			h.Cluster.MustApply(h.Cluster.N1.Inc, defaultRoomCommand("#ops"))
 			alice := logInAsPerson(h, "alice", width, height)
 			enter(alice, "/join #ops", "@all the database is down, go to #inc-db", "/private #inc-db", "/invite heidi", "@heidi please restore the backup")
+			enter(alice, "/topic db1 is down, bridge 555-0100")
 			for i := range 21 {
 				enter(alice, fmt.Sprint("step ", i))
 			}
@@ -32,6 +35,77 @@ func TestLatecomerMatchesGoldenScreens(t *testing.T) {
 			checkGolden(t, fmt.Sprint("latecomer-", width), heidi.ScreenWithSize(width, 2*height)+"\n")
 		})
 	}
+}
+
+func TestLoginShowsThreeReadMessagesAndEndsWithTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		alice, heidi := logInAsPerson(h, "alice", 80, 24), logInAsPerson(h, "heidi", 80, 24)
+		enter(alice, "/join #inc", "/topic bridge 555-0100", "one", "two", "three", "four", "five")
+		enter(heidi, "/join #inc", "/quit")
+		enter(alice, "heidi: six")
+		heidi = logInAsPerson(h, "heidi", 80, 24)
+		heidi.WaitForScreen(`
+Welcome back, heidi. #inc on n1. Here: alice, heidi.
+10:30    alice  three
+10:30    alice  four
+10:30    alice  five
+-- 1 message since you left at 10:30 -------------------------------------------
+10:30>   alice  heidi: six
+Topic: bridge 555-0100 (alice)
+#inc heidi>`)
+	})
+}
+
+// The numbers of later messages move the call across the top of the screen.
+func TestLoginShowsEachUnreadCallAndMentionOnceOnScreen(t *testing.T) {
+	for _, size := range []struct{ width, height, least, most int }{{80, 24, 10, 19}, {40, 20, 0, 6}} {
+		synctest.Test(t, func(t *testing.T) {
+			h := startTeamServer(t)
+			alice := logInAsPerson(h, "alice", 80, 24)
+			enter(alice, "/join #inc", "/topic the primary database is down, and the bridge is 555-0100")
+			enter(logInAsPerson(h, "heidi", 80, 24), "/join #inc", "/quit")
+			for later := size.least; later <= size.most; later++ {
+				h.Cluster.Advance(id.Minute)
+				call, mention, direct := fmt.Sprint("call", later), fmt.Sprint("task", later), fmt.Sprint("note", later)
+				enter(alice, "@all "+call, "/msg heidi "+direct)
+				enter(alice, slices.Repeat([]string{"news"}, later)...)
+				enter(alice, "heidi: "+mention)
+				heidi := logInAsPerson(h, "heidi", size.width, size.height)
+				screen := heidi.ScreenWithSize(size.width, size.height)
+				for _, text := range []string{call, mention, direct, "555-0100"} {
+					if n := strings.Count(screen, text); n != 1 {
+						t.Errorf("%s is shown %d times:\n%s", text, n, screen)
+					}
+				}
+				enter(heidi, "/quit")
+			}
+		})
+	}
+}
+
+func TestLoginRepeatsDirectCallThatHasScrolledOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		alice, heidi := logInAsPerson(h, "alice", 80, 24), logInAsPerson(h, "heidi", 80, 24)
+		enter(heidi, "/query alice", "hello")
+		heidi.Type("a draft")
+		time.Sleep(time.Second)
+		heidi.Client.Close()
+		enter(alice, "/query heidi", "/call heidi wake up")
+		enter(alice, slices.Repeat([]string{"details"}, 25)...)
+		if screen := logInAsPerson(h, "heidi", 80, 24).Screen(); !strings.Contains(screen, "@alice heidi>") || !strings.Contains(screen, "wake up") {
+			t.Errorf("heidi sees\n%s", screen)
+		}
+	})
+}
+
+func TestTakenTeamNicknameDoesNotAdviseKeyAdd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startTeamServer(t)
+		h.Cluster.MustApply(h.Cluster.N1.Inc, fsm.Allow{Identity: testkey.ID("vera")})
+		h.LogInWithKey("alice", "vera", true).WaitForText("If alice is you, connect with that key")
+	})
 }
 
 func TestFirstEntryListsNoKeywords(t *testing.T) {

@@ -303,7 +303,7 @@ func TestWelcomeTextListsUsersSessionOnUnresponsiveNode(t *testing.T) {
 	w.Advance(6 * id.Second) // Only n2 renews its lease.
 	w.Apply(0, fsm.Renew{Incarnation: w.N2.Inc, Counter: 1 << 40})
 	again := other.LogIn("alice")
-	again.WaitForText("Welcome back, alice. #lobby on n2. Here: alice. Your terminal on n1: last heard\r\n6 s ago.")
+	again.WaitForText("Welcome back, alice. Your terminal on n1: last heard 6 s ago.\r\n#lobby on n2. Here: alice.")
 	again.WaitForText("\r\n reconnected to n2 ")
 }
 
