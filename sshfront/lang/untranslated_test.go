@@ -19,7 +19,7 @@ var untranslated = map[string]string{
 		host.rejectionReason host.LogTurnedAway host.End host.Open host.Keep host.WrongCode session/phase.go session.handleResult
 		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend`,
 	"sent before the client's language is known": "gate handshake.go refuse.go sshfront.acceptChannel",
-	"read by programs": `bot bot/client bot/examples/irc bot/examples/remind chat.OfferRefusal host.NoMajority
+	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind chat.OfferRefusal host.NoMajority
 		record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
 		resume/decode.go resume.openSession resume.readFrame resume.In push.post`,
 	"for operators and programmers": `config.go host.Validate chathistory.errMemoryOnly ops.nonMemberAuditFunc ops.Invite pubkey plain.Read

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"sync"
 	"time"
@@ -13,15 +12,11 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
-	"moniker/sshfront/reconnect"
 )
 
 const (
-	tickInterval        = 250 * time.Millisecond
-	escPause            = 50 * time.Millisecond // delay after which a lone Esc counts as a key
-	defaultTimeoutTicks = 12                    // ticks to wait for a keepalive reply
-	keepaliveTicks      = 12                    // ticks between keepalives while no input is pending
-	maxUnackedBytes     = 64 << 10              // max unacknowledged input bytes before the client stops reading keys
+	escPause        = 50 * time.Millisecond // delay after which a lone Esc counts as a key
+	maxUnackedBytes = 64 << 10              // max unacknowledged input bytes before the client stops reading keys
 )
 
 // Run returns these exit statuses in addition to those of a session.
@@ -53,8 +48,10 @@ type Config struct {
 	Learned func() []string
 	// Dial connects to a node and authenticates. Several nodes may be dialled at a time.
 	Dial func(ctx context.Context, address string) (*ssh.Client, error)
-	// Open sets up the user's terminal. It is called once a node has admitted the user.
-	Open func() (Terminal, error)
+	// Waiting is called if no node has admitted the user a second after the start. It may be nil.
+	Waiting func(addresses []string)
+	// Open sets up the user's terminal. It is called once the node at this address has admitted the user.
+	Open func(address string) (Terminal, error)
 }
 
 // client moves the terminal between nodes. It is owned by the goroutine that calls Run, and other goroutines access
@@ -75,17 +72,14 @@ type client struct {
 	pendingOutput []byte    // output whose State has not arrived yet
 	ending        *Ending
 
-	link             *nodeSession       // the session on the current node; nil while there is no node
-	next             *node              // the node to switch to once the current session ends
-	stopSearch       context.CancelFunc // cancels the search for a new node; nil if no search is running
-	refusal          error              // set once all configured nodes permanently refuse the client in the current search
-	learnedMayAccept bool               // a node from Config.Learned may still accept the terminal in the current search
-	learnedErr       error              // non-network errors that nodes from Config.Learned returned in the current search
-	timeoutTicks     int
-	local            *offlineEditor // echoes input while there is no node
-	finished         bool
-	status           int
-	err              error
+	link         *nodeSession // the session on the current node; nil while there is no node
+	next         *node        // the node to switch to once the current session ends
+	search       *nodeSearch  // nil unless the client is looking for another node
+	timeoutTicks int
+	local        *offlineEditor // echoes input while there is no node, or the node is silent
+	finished     bool
+	status       int
+	err          error
 }
 
 // Run connects the terminal to a node, and fails over to other nodes until the user leaves. It returns the exit
@@ -95,27 +89,27 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 	c := &client{Config: cfg, ctx: ctx, events: make(chan func()), state: rawState{}, timeoutTicks: defaultTimeoutTicks}
 	defer c.running.Wait()
 	defer cancel()
-	n, err := c.dialFirstReady(ctx, cfg.Nodes, sequentialStagger)
-	if err != nil {
-		if isRefusedByAll(err) {
-			return exitFailed, err
+	n, errs := c.findFirstNode()
+	if n == nil {
+		if errs.isRefusedByAll() {
+			return exitFailed, errs
 		}
-		return exitNoNode, err
+		return exitNoNode, errs
 	}
-	if c.terminal, err = cfg.Open(); err != nil {
-		n.conn.Close()
+	if c.terminal, err = cfg.Open(n.address); err != nil {
+		n.Close()
 		return exitFailed, err
 	}
 	c.updateSize()
 	c.resumeOnNode(n)
 	c.loop()
 	if c.link != nil {
-		c.link.conn.Close()
+		c.link.Close()
 		for range c.link.frames {
 		}
 	}
 	if c.next != nil {
-		c.next.conn.Close()
+		c.next.Close()
 	}
 	var title Title
 	if c.state.decodeField("title", &title) == nil && title.Saved { // no node ended the session cleanly, so the title has not been restored
@@ -236,13 +230,13 @@ func (c *client) updateSize() {
 
 // handleFrame processes a frame from the node.
 func (c *client) handleFrame(f frame) {
-	c.link.silentTicks = 0
+	c.handleSignOfLife()
 	switch f.kind {
 	case Output:
 		c.pendingOutput = append(c.pendingOutput, f.payload...)
 	case Fields:
 		if c.state.merge(f.payload) != nil {
-			c.link.conn.Close() // protocol violation
+			c.link.Close() // protocol violation
 			return
 		}
 		_, _ = c.terminal.Screen.Write(c.pendingOutput)
@@ -261,60 +255,7 @@ func (c *client) handleFrame(f frame) {
 		if json.Unmarshal(f.payload, &e) == nil {
 			c.ending = &e
 		}
-		c.link.conn.Close()
-	}
-}
-
-// searchIfNodeUnhealthy starts a search for another node if the current node reports a problem, and stops the search
-// when it recovers.
-func (c *client) searchIfNodeUnhealthy() {
-	trouble := ""
-	_ = c.state.decodeField("trouble", &trouble)
-	switch {
-	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learnedNodes()) > 1:
-		c.beginNodeSearch(c.link.address)
-	case trouble == "" && c.stopSearch != nil:
-		c.endNodeSearch()
-	}
-}
-
-func (c *client) learnedNodes() []string {
-	if c.Learned == nil {
-		return nil
-	}
-	return c.Learned()
-}
-
-// beginNodeSearch starts looking for a new node. The previous node, whose address is the argument, is tried last. Nodes
-// from Config.Learned are searched separately, so that unreachable addresses never delay the configured nodes. That
-// separate search starts when all configured nodes have failed once, or after dialStagger.
-func (c *client) beginNodeSearch(last string) {
-	ctx, cancel := context.WithCancel(c.ctx)
-	c.stopSearch = cancel
-	learned := reconnect.ShuffleNodes(c.learnedNodes(), last)
-	c.refusal = nil
-	c.learnedErr = nil
-	c.learnedMayAccept = len(learned) > 0
-	headStart, endHeadStart := context.WithTimeout(ctx, dialStagger)
-	c.running.Go(func() {
-		defer endHeadStart()
-		c.search(ctx, reconnect.ShuffleNodes(c.Nodes, last), func(err error) {
-			endHeadStart()
-			c.handleConfiguredNodesFailed(err)
-		})
-	})
-	if len(learned) > 0 {
-		c.running.Go(func() {
-			<-headStart.Done()
-			c.search(ctx, learned, c.handleLearnedNodesFailed)
-		})
-	}
-}
-
-func (c *client) endNodeSearch() {
-	if c.stopSearch != nil {
-		c.stopSearch()
-		c.stopSearch = nil
+		c.link.Close()
 	}
 }
 
@@ -329,56 +270,12 @@ func (c *client) handleSessionEnd() {
 	c.pendingOutput = c.pendingOutput[:0]
 	c.sent = 0
 	c.ending = nil
-	if c.next == nil && c.stopSearch == nil {
-		c.beginNodeSearch(was.address)
-	}
+	c.beginNodeSearch(was.address, was.isSilent())
 	c.link = nil
-	c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", was.address))
+	c.startOfflineEditor(was.address, time.Now())
 	if n := c.next; n != nil {
 		c.next = nil
 		c.resumeOnNode(n)
-	}
-}
-
-// handleNodeFound switches to a node that is ready to serve the terminal.
-func (c *client) handleNodeFound(n *node) {
-	c.endNodeSearch()
-	if c.link != nil { // close the unhealthy node's session first, so that it processes no more input
-		c.next = n
-		c.link.conn.Close()
-		return
-	}
-	c.resumeOnNode(n)
-}
-
-// handleConfiguredNodesFailed records why no configured node accepted the terminal.
-func (c *client) handleConfiguredNodesFailed(err error) {
-	if isRefusedByAll(err) {
-		c.refusal = err
-	}
-	if c.local != nil {
-		c.local.reason = formatReasons(c.local.lang, err)
-	}
-	c.printLongErrors(err)
-	c.giveUpIfRefused()
-}
-
-// handleLearnedNodesFailed records that no learned node accepted the terminal. A learned node is worth waiting for
-// only if it authenticated the user and reported a temporary problem.
-func (c *client) handleLearnedNodesFailed(err error) {
-	var trouble notReadyError
-	c.learnedMayAccept, c.learnedErr = errors.As(err, &trouble), dropNetworkErrors(err)
-	c.printLongErrors(err)
-	c.giveUpIfRefused()
-}
-
-func (c *client) giveUpIfRefused() {
-	if c.refusal == nil || c.learnedMayAccept {
-		return
-	}
-	c.endNodeSearch()
-	if c.link == nil {
-		c.exitOffline(exitFailed, c.refusal)
 	}
 }
 
@@ -393,27 +290,28 @@ func (c *client) resumeOnNode(n *node) {
 	}
 	data, err := state.encode()
 	if err != nil {
-		n.conn.Close()
+		n.Close()
 		c.exitOffline(exitFailed, lang.New("the terminal cannot move to another node: %s", err))
 		return
 	}
-	at := c.size
+	r := resumption{state: data, size: c.size}
+	if len(c.state) > 0 { // see sendUnackedInput
+		r.input = bytes.Clone(c.unacked)
+	}
 	c.running.Go(func() {
-		l, err := c.open(n, data, at)
-		if !c.post(c.ctx, func() { c.handleOpenResult(n, l, at, err) }) && l != nil {
-			l.conn.Close()
+		l, err := c.open(n, r)
+		if !c.post(c.ctx, func() { c.handleOpenResult(n, l, r, err) }) && l != nil {
+			l.Close()
 			for range l.frames {
 			}
 		}
 	})
 }
 
-func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
+func (c *client) handleOpenResult(n *node, l *nodeSession, r resumption, err error) {
 	if err != nil {
-		if c.local == nil {
-			c.startOfflineEditor(c.terminal.lang().Text("%s does not answer", n.address))
-		}
-		c.beginNodeSearch(n.address)
+		c.startOfflineEditor(n.address, time.Now())
+		c.beginNodeSearch(n.address, false)
 		return
 	}
 	if c.local != nil {
@@ -421,41 +319,9 @@ func (c *client) handleOpenResult(n *node, l *nodeSession, at size, err error) {
 		c.local = nil
 	}
 	c.link = l
-	if at != c.size {
+	c.sent = len(r.input)
+	if r.size != c.size {
 		l.resize(c.size)
 	}
 	c.sendUnackedInput()
-}
-
-// tick sends keepalives, and closes the connection if the node does not reply in time. The timeout is counted in
-// ticks, so that it does not advance while the client process is suspended. A keepalive is sent immediately if input
-// is unacknowledged. Otherwise keepalives are rare, to limit the load that idle users put on a node.
-func (c *client) tick() {
-	if c.local != nil {
-		c.local.tick(time.Now(), c.learnedErr)
-	}
-	l := c.link
-	if l == nil {
-		return
-	}
-	if !l.keepalivePending {
-		l.idleTicks++
-		if l.idleTicks < keepaliveTicks && len(c.unacked) == 0 {
-			return
-		}
-		l.keepalivePending = true
-		l.silentTicks = 0
-		l.idleTicks = 0
-		c.running.Go(func() {
-			if _, _, err := l.conn.SendRequest("keepalive@openssh.com", true, nil); err == nil {
-				c.post(c.ctx, func() { l.keepalivePending, c.timeoutTicks = false, defaultTimeoutTicks })
-			}
-		})
-		return
-	}
-	l.silentTicks++
-	if l.silentTicks == c.timeoutTicks {
-		c.timeoutTicks = min(2*c.timeoutTicks, 8*defaultTimeoutTicks) // back off, because the network may just be slow
-		l.conn.Close()
-	}
 }

@@ -80,7 +80,7 @@ func TestFailoverDiscardsOutputReceivedAfterLastStateUpdate(t *testing.T) {
 	status, err := Run(ctx, Config{
 		Nodes: []string{dies, next},
 		Dial:  dialScriptedNode,
-		Open: func() (Terminal, error) {
+		Open: func(string) (Terminal, error) {
 			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
 		},
 	})
@@ -136,7 +136,7 @@ func TestFailoverTriesDiscoveredNodesWithoutBlockingOnThem(t *testing.T) {
 					}
 					return dialScriptedNode(ctx, address)
 				},
-				Open: func() (Terminal, error) {
+				Open: func(string) (Terminal, error) {
 					return Terminal{Screen: new(fake.Tape), Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
 				},
 			})
@@ -168,7 +168,7 @@ func TestRefusedClientPrintsAllUnsentText(t *testing.T) {
 				keys <- []byte("gun\rleft behind\x1b2two\x1b\rrows")
 				return nil, refusal
 			},
-			Open: func() (Terminal, error) {
+			Open: func(string) (Terminal, error) {
 				return Terminal{Keys: keys, Screen: &screen, Term: term, Size: func() (int, int) { return 80, 24 }}, nil
 			},
 		})
@@ -198,7 +198,7 @@ func TestDiscoveredNodeErrorsAreShownExceptNetworkErrors(t *testing.T) {
 				}
 				return dialScriptedNode(ctx, address)
 			},
-			Open: func() (Terminal, error) {
+			Open: func(string) (Terminal, error) {
 				return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 200, 24 }}, nil
 			},
 		})
@@ -224,8 +224,8 @@ func recordDialsAfterNodeLoss(t *testing.T, nodes, learned []string) (dialled <-
 		},
 	}}
 	t.Cleanup(func() { cancel(); c.running.Wait() })
-	c.beginNodeSearch(nodes[0])
-	(<-c.events)() // the first round has failed
+	c.beginNodeSearch(nodes[0], false)
+	(<-c.events)() // the first node has failed
 	return dials
 }
 

@@ -137,7 +137,7 @@ func TestClientExitsAndPrintsUnsentTextIfStateIsTooLarge(t *testing.T) {
 	status, err := Run(ctx, Config{
 		Nodes: []string{dies, next},
 		Dial:  dialScriptedNode,
-		Open: func() (Terminal, error) {
+		Open: func(string) (Terminal, error) {
 			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
 		},
 	})

@@ -3,6 +3,7 @@ package resume
 import (
 	"bufio"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 // nodeSession is the client's session on one node.
 type nodeSession struct {
 	*node
-	ch               ssh.Channel
 	frames           chan frame // closed when the session is over
 	keepalivePending bool       // a keepalive is awaiting its reply
 	silentTicks      int        // ticks of silence since the keepalive was sent
@@ -26,27 +26,29 @@ type nodeSession struct {
 // size is the size of the terminal, in cells.
 type size struct{ width, height int }
 
-// open opens a session on a node and resumes it from state. On failure it closes the connection.
-func (c *client) open(n *node, state []byte, at size) (*nodeSession, error) {
-	late := time.AfterFunc(readyTimeout, func() { n.conn.Close() })
+// resumption is what a node needs to continue the terminal.
+type resumption struct {
+	state []byte
+	size  size
+	input []byte // the keys that the state does not reflect
+}
+
+// open resumes the terminal on a node. On failure it closes the connection.
+func (c *client) open(n *node, r resumption) (*nodeSession, error) {
+	late := time.AfterFunc(readyTimeout, func() { n.Close() })
 	defer late.Stop()
-	l, err := c.openSession(n, state, at)
-	if err != nil {
-		n.conn.Close()
+	if err := c.requestResume(n.ch, r); err != nil {
+		n.Close()
 		return nil, err
 	}
+	l := &nodeSession{node: n, frames: make(chan frame), wake: make(chan struct{}, 1)}
 	c.running.Go(l.readLoop)
 	c.running.Go(l.sendLoop)
 	return l, nil
 }
 
-func (c *client) openSession(n *node, state []byte, at size) (*nodeSession, error) {
-	ch, requests, err := n.conn.OpenChannel("session", nil)
-	if err != nil {
-		return nil, err
-	}
-	c.running.Go(func() { ssh.DiscardRequests(requests) })
-	l := &nodeSession{node: n, ch: ch, frames: make(chan frame), wake: make(chan struct{}, 1)}
+// requestResume takes one round trip, because only its last request waits for a reply.
+func (c *client) requestResume(ch ssh.Channel, r resumption) (err error) {
 	ask := func(name string, payload any) {
 		if err == nil {
 			_, err = ch.SendRequest(name, false, ssh.Marshal(payload))
@@ -59,19 +61,22 @@ func (c *client) openSession(n *node, state []byte, at size) (*nodeSession, erro
 		Term                  string
 		Width, Height, PW, PH uint32
 		Modes                 string
-	}{c.terminal.Term, uint32(at.width), uint32(at.height), 0, 0, "\x00"})
-	for len(state) > 0 && err == nil {
-		piece := state[:min(len(state), stateChunkSize)]
-		state = state[len(piece):]
-		_, err = ch.SendRequest(StateRequest, false, piece)
+	}{c.terminal.Term, uint32(r.size.width), uint32(r.size.height), 0, 0, "\x00"})
+	for piece := range slices.Chunk(r.state, stateChunkSize) {
+		if err == nil {
+			_, err = ch.SendRequest(StateRequest, false, piece)
+		}
+	}
+	if err == nil {
+		_, err = ch.Write(r.input)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if ok, err := ch.SendRequest(ResumeRequest, true, nil); err != nil || !ok {
-		return nil, errors.New("does not take the terminal")
+		return errors.New("does not take the terminal")
 	}
-	return l, nil
+	return nil
 }
 
 // readLoop forwards frames to l.frames until the session ends. The caller must drain that channel.

@@ -9,16 +9,14 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
+	"moniker/sshfront/reconnect"
 	"moniker/sshfront/render"
 )
 
-const (
-	reconnectNoticeDelay = time.Second     // time without a node before the user sees a notice
-	exitHintDelay        = 3 * time.Second // time without a node before the notice explains how to exit
-)
+const exitHintDelay = 3 * time.Second // time without a node before the notice explains how to exit
 
-// offlineEditor echoes input while the client has no node. It only does line editing. The next node receives the same
-// bytes and acts on them.
+// offlineEditor echoes input while the client has no node that answers. It only does line editing. The next node
+// receives the same bytes and acts on them.
 type offlineEditor struct {
 	ed      *line.Editor
 	screen  io.Writer
@@ -28,13 +26,20 @@ type offlineEditor struct {
 	shown   line.Live // what the last node had drawn
 	entered []string  // entered lines and place-switching keys, shown as pending
 	unsent  []string  // entered lines, and the drafts that place-switching keys set aside
+	lost    string    // the address of the node that has stopped answering
 	reason  string    // why the client is not connected to a node
-	printed []string  // the errors that printLongErrors has printed
+	printed []string  // the errors that printLongError has printed
 }
 
-func (c *client) startOfflineEditor(reason string) {
-	l := &offlineEditor{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: time.Now(), reason: reason}
+// startOfflineEditor takes over the screen from a node that has not answered since the given time, unless the editor
+// is running already.
+func (c *client) startOfflineEditor(lost string, since time.Time) {
+	if c.local != nil {
+		return
+	}
+	l := &offlineEditor{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: since, lost: lost}
 	c.local = l
+	l.explain(nil, nil)
 	if err := c.state.decodeField("live", &l.shown); err != nil || l.shown.Width == 0 || c.terminal.isDumb() {
 		l.canvas = io.Discard
 	}
@@ -88,16 +93,21 @@ func (e *offlineEditor) handleInput(p []byte) (wantsExit bool) {
 
 func (e *offlineEditor) draw(above []byte) { _, _ = e.canvas.Write(e.ed.AppendRedraw(nil, above)) }
 
-// tick shows the reconnect notice once reconnectNoticeDelay has passed. The exit hint and a non-nil learnedErr come
-// first, because the status row may be truncated.
-func (e *offlineEditor) tick(now time.Time, learnedErr error) {
-	if now.Sub(e.since) < reconnectNoticeDelay {
+// explain sets the reason in the notice. The errors of learned nodes come first, because the status row may be
+// truncated.
+func (e *offlineEditor) explain(learned, configured nodeErrors) {
+	if len(configured) == 0 {
+		configured = nodeErrors{lang.New("%s does not answer", e.lost)}
+	}
+	e.reason = formatReasons(e.lang, slices.Concat(learned, configured))
+}
+
+// tick shows the reconnect notice once the client has waited for a second.
+func (e *offlineEditor) tick(now time.Time) {
+	if now.Sub(e.since) < reconnect.Patience {
 		return
 	}
 	notice := e.lang.Text("reconnecting: %s", e.reason)
-	if learnedErr != nil {
-		notice = e.lang.Text("reconnecting: %s", formatReasons(e.lang, learnedErr)+"; "+e.reason)
-	}
 	if e.canExit(now) {
 		notice = e.lang.Text("Ctrl-C leaves") + " | " + notice // As a separate item, a long notice would be dropped.
 	}
@@ -105,26 +115,20 @@ func (e *offlineEditor) tick(now time.Time, learnedErr error) {
 	e.draw(nil)
 }
 
-// printLongErrors prints each error about the user's key or suspended logins once. The user or an operator has to act
-// on such an error, and the status row is too short for it.
-func (c *client) printLongErrors(err error) {
-	var all nodeErrors
-	e := c.local
-	if e == nil || time.Since(e.since) < reconnectNoticeDelay || !errors.As(err, &all) {
-		return
+// printLongError prints an error about the user's key or suspended logins once. The user or an operator has to act on
+// such an error, and the status row is too short for it.
+func (c *client) printLongError(err error) {
+	e, text := c.local, ""
+	switch {
+	case time.Since(e.since) < reconnect.Patience:
+	case errors.Is(err, ErrKey):
+		text = e.lang.Text("%s.", errors.Unwrap(err))
+	case errors.Is(err, errSuspended):
+		text = errSuspended.In(e.lang)
 	}
-	for _, err := range all {
-		text := ""
-		switch {
-		case errors.Is(err, ErrKey):
-			text = e.lang.Text("%s.", errors.Unwrap(err))
-		case errors.Is(err, errSuspended):
-			text = errSuspended.In(e.lang)
-		}
-		if text != "" && !slices.Contains(e.printed, text) {
-			e.printed = append(e.printed, text)
-			e.draw(render.Text(nil, render.Style{Width: c.size.width, CRLF: true}, "moniker: "+text))
-		}
+	if text != "" && !slices.Contains(e.printed, text) {
+		e.printed = append(e.printed, text)
+		e.draw(render.Text(nil, render.Style{Width: c.size.width, CRLF: true}, "moniker: "+text))
 	}
 }
 
@@ -141,6 +145,13 @@ func (e *offlineEditor) clear() {
 	}
 	e.ed.SetLatest(nil)
 	_, _ = e.canvas.Write(e.ed.AppendClear(e.ed.AppendRedraw(nil, above)))
+}
+
+// restore replaces the editor's rows by those that the node had drawn, so that the same node can continue its output.
+func (e *offlineEditor) restore() {
+	ofNode := line.Follow(e.shown)
+	ofNode.AppendClear(nil) // discard the output, because the editor's own rows are erased instead
+	_, _ = e.canvas.Write(ofNode.AppendRedraw(e.ed.AppendClear(nil), nil))
 }
 
 // clearAndPrintUnsent erases the editor's rows before exit, and prints the text that was not sent.

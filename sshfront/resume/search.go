@@ -3,108 +3,27 @@ package resume
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/reconnect"
+	"moniker/sshfront/safe"
 )
 
-const (
-	dialStagger       = 500 * time.Millisecond // delay before the next node is dialled in parallel
-	sequentialStagger = time.Hour              // a delay so long that nodes are dialled one at a time; used when the user may be prompted
-	readyTimeout      = 10 * time.Second       // how long a node has to reply to ReadyRequest
-	minBackoff        = 250 * time.Millisecond // initial delay between rounds of dialling; doubles each round
-	maxBackoff        = 5 * time.Second
-)
-
-// RefusedError is a permanent error from Config.Dial, which a retry cannot fix. Either the user's keys were refused
-// or the node's host key does not match.
-type RefusedError struct{ Err error }
-
-func (e *RefusedError) Error() string { return e.Err.Error() }
-
-// In returns the error message in the given language.
-func (e *RefusedError) In(l lang.Lang) string { return l.Error(e.Err) }
-
-// Unwrap returns Err.
-func (e *RefusedError) Unwrap() error { return e.Err }
-
-// DisconnectError is returned by Config.Dial if a node disconnects during login, for example because it is full. Its
-// value is the node's reason.
-type DisconnectError string
-
-func (e DisconnectError) Error() string { return string(e) }
-
-// ErrKey is wrapped in the error from Config.Dial if the user's key or certificate cannot be used.
-var ErrKey error = lang.New("your key cannot be used")
-
-// NodeError describes why one node cannot serve the terminal.
-type NodeError struct {
-	Node string // the node's address, as in Config.Nodes
-	Err  error
-}
-
-func (e *NodeError) Error() string { return e.In(lang.English) }
-
-// In returns the error message in the given language.
-func (e *NodeError) In(l lang.Lang) string { return e.Node + ": " + l.Error(e.Err) }
-
-// Unwrap returns Err.
-func (e *NodeError) Unwrap() error { return e.Err }
-
-// notReadyError is the reason why a node that authenticated the user is temporarily unable to serve the terminal.
-type notReadyError string
-
-// errSuspended is the reason of a node that admits nobody after a restore.
-var errSuspended = notReadyError(texts.LoginsSuspended.Error())
-
-func (e notReadyError) Error() string { return string(e) }
-
-// In returns the error message in the given language. The node sends the reason in English, because it does not know
-// the client's language yet. A reason that this release does not know stays in English.
-func (e notReadyError) In(l lang.Lang) string {
-	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
-		return l.Text("%s cannot reach a majority", node)
-	}
-	if e == errSuspended {
-		return texts.LoginsSuspended.In(l)
-	}
-	return string(e)
-}
-
-// nodeErrors holds one error per node. Its message has one line per error.
-type nodeErrors []error
-
-func (e nodeErrors) Error() string   { return e.In(lang.English) }
-func (e nodeErrors) Unwrap() []error { return e }
-
-func (e nodeErrors) In(l lang.Lang) string {
-	var lines []string
-	for _, err := range e {
-		lines = append(lines, l.Error(err))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// joinErrors combines errors into one error that can still be translated. It returns nil if there are none.
-func joinErrors(errs []error) error {
-	if len(errs) == 0 {
-		return nil
-	}
-	return nodeErrors(errs)
-}
+const readyTimeout = 10 * time.Second // how long a node has to reply to ReadyRequest
 
 // node is a connection to a node that is ready to serve the terminal.
 type node struct {
 	address string // the node's address, as in Config.Nodes
-	name    string
 	conn    *ssh.Client
+	ch      ssh.Channel // a session channel in which nothing has been sent
 }
+
+// Close implements io.Closer.
+func (n *node) Close() error { return n.conn.Close() }
 
 // dialNode connects to a node and checks that it is ready to serve the terminal.
 func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
@@ -112,136 +31,165 @@ func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 	if err != nil {
 		return nil, &NodeError{address, err}
 	}
-	late := context.AfterFunc(ctx, func() { conn.Close() })
-	timer := time.AfterFunc(readyTimeout, func() { conn.Close() })
-	ok, answer, err := conn.SendRequest(ReadyRequest, true, nil)
-	timer.Stop()
-	var is Ready
-	switch {
-	case !late():
-		err = context.Cause(ctx)
+	n := &node{address: address, conn: conn}
+	defer context.AfterFunc(ctx, func() { n.Close() })()
+	defer time.AfterFunc(readyTimeout, func() { n.Close() }).Stop()
+	opened := make(chan error, 1)
+	c.running.Go(func() { opened <- c.openChannel(n) }) // beside the question, which saves a round trip
+	err = askIfReady(conn)
+	if err == nil {
+		err = <-opened
+	}
+	if err != nil {
+		n.Close()
+		return nil, &NodeError{address, err}
+	}
+	return n, nil
+}
+
+func askIfReady(conn ssh.Conn) error {
+	var ready Ready
+	switch ok, answer, err := conn.SendRequest(ReadyRequest, true, nil); {
 	case err != nil:
-		err = lang.New("does not answer")
-	case !ok || ssh.Unmarshal(answer, &is) != nil:
-		err = &RefusedError{lang.New("is not a moniker node")}
-	case is.Trouble != "":
-		err = notReadyError(is.Trouble)
-	default:
-		return &node{address, is.Node, conn}, nil
+		return errNoAnswer
+	case !ok || ssh.Unmarshal(answer, &ready) != nil:
+		return &RefusedError{lang.New("is not a moniker node")}
+	case ready.Trouble != "":
+		return notReadyError(ready.Trouble)
 	}
-	conn.Close()
-	return nil, &NodeError{address, err}
+	return nil
 }
 
-// dialFirstReady tries each node once, and returns the first ready node or the errors of all nodes. It dials the next
-// node when an attempt fails or after the stagger delay.
-func (c *client) dialFirstReady(ctx context.Context, nodes []string, stagger time.Duration) (*node, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type result struct {
-		node *node
-		err  error
+func (c *client) openChannel(n *node) error {
+	ch, requests, err := n.conn.OpenChannel("session", nil)
+	var refusal *ssh.OpenChannelError
+	if errors.As(err, &refusal) {
+		return DisconnectError(safe.Line(refusal.Message))
+	} else if err != nil {
+		return errNoAnswer
 	}
-	results := make(chan result, len(nodes))
-	next := time.NewTimer(0)
-	defer next.Stop()
-	var errs []error
-	for begun := 0; len(errs) < len(nodes); {
-		select {
-		case <-next.C:
-			if begun == len(nodes) {
-				continue
-			}
-			address := nodes[begun]
-			begun++
-			c.running.Go(func() {
-				n, err := c.dialNode(ctx, address)
-				results <- result{n, err}
-			})
-			next.Reset(stagger)
-		case r := <-results:
-			if r.node == nil {
-				errs = append(errs, r.err)
-				next.Reset(0)
-				continue
-			}
-			rest := begun - len(errs) - 1
-			c.running.Go(func() {
-				for range rest {
-					if other := <-results; other.node != nil {
-						other.node.conn.Close()
-					}
-				}
-			})
-			return r.node, nil
-		}
-	}
-	return nil, joinErrors(errs)
+	n.ch = ch
+	c.running.Go(func() { ssh.DiscardRequests(requests) })
+	return nil
 }
 
-// search dials the nodes in rounds with backoff until one is ready, ctx ends, or all refuse the client permanently.
-// After each unsuccessful round, it runs the failed callback on the event loop.
-func (c *client) search(ctx context.Context, nodes []string, failed func(error)) {
-	for wait := minBackoff; ctx.Err() == nil; wait = min(2*wait, maxBackoff) {
-		n, err := c.dialFirstReady(ctx, nodes, dialStagger)
-		drop := func() {
-			if n != nil {
-				n.conn.Close()
-			}
-		}
-		if !c.post(ctx, func() {
-			switch {
-			case ctx.Err() != nil: // the search has ended meanwhile
-				drop()
-			case n != nil:
-				c.handleNodeFound(n)
-			default:
-				failed(err)
-			}
-		}) {
-			drop()
-		}
-		if n != nil || isRefusedByAll(err) {
-			return
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait/2 + rand.N(wait)): // jitter, so that a failed node's users do not retry in lockstep
-		}
-	}
-}
-
-// isRefusedByAll reports whether err shows that every node refused the client permanently.
-func isRefusedByAll(err error) bool {
-	all, ok := err.(interface{ Unwrap() []error })
-	if !ok {
+// findFirstNode tries each configured node once. It returns the first that is ready, or else the errors of all.
+func (c *client) findFirstNode() (*node, nodeErrors) {
+	s := newNodeSearch(c.Nodes, nil)
+	n, err := reconnect.Persist(c.ctx, c.Nodes, c.dialNode, c.Waiting, func(address string, err error) bool {
+		s.failures[address] = err
 		return false
+	})
+	if errs := s.errorsOf(c.Nodes); err == nil || len(errs) > 0 {
+		return n, errs
 	}
-	var is *RefusedError
-	return !slices.ContainsFunc(all.Unwrap(), func(err error) bool { return !errors.As(err, &is) })
+	return nil, nodeErrors{err}
 }
 
-// dropNetworkErrors filters an error from dialFirstReady, removing the errors that only say that a node is
-// unreachable. It returns nil if none remain.
-func dropNetworkErrors(err error) error {
-	all, ok := err.(interface{ Unwrap() []error })
-	if !ok {
+// nodeSearch holds what the client knows while it looks for another node.
+type nodeSearch struct {
+	configured, learned []string
+	failures            map[string]error // the latest error of each node that has failed
+	stop                context.CancelFunc
+}
+
+func newNodeSearch(configured, learned []string) *nodeSearch {
+	return &nodeSearch{configured: configured, learned: learned, failures: map[string]error{}}
+}
+
+// order returns the nodes in the order in which they are tried. Learned nodes follow the configured ones, because the
+// client's network may not reach them, as behind a load balancer. A lost node that is silent comes last of all.
+func (s *nodeSearch) order(lost string, isSilent bool) []string {
+	nodes := slices.Concat(reconnect.ShuffleNodes(s.configured, lost), reconnect.ShuffleNodes(s.learned, lost))
+	if i := slices.Index(nodes, lost); isSilent && i >= 0 {
+		return append(slices.Delete(nodes, i, i+1), lost)
+	}
+	return nodes
+}
+
+func (s *nodeSearch) errorsOf(nodes []string) (errs nodeErrors) {
+	for _, address := range nodes {
+		if err := s.failures[address]; err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errs
+}
+
+// refusal returns the errors of the configured nodes if waiting is pointless, and otherwise nil. It is pointless when
+// all those nodes refuse the client permanently, and no learned node has reported a temporary problem.
+func (s *nodeSearch) refusal() nodeErrors {
+	configured, learned := s.errorsOf(s.configured), s.errorsOf(s.learned)
+	allFailed := len(configured) == len(s.configured) && len(learned) == len(s.learned)
+	if !allFailed || !configured.isRefusedByAll() || errors.As(learned, new(notReadyError)) {
 		return nil
 	}
-	return joinErrors(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
-		return !errors.Is(err, ErrKey) && !errors.As(err, new(*RefusedError)) &&
-			!errors.As(err, new(notReadyError)) && !errors.As(err, new(DisconnectError))
-	}))
+	return configured
 }
 
-// formatReasons joins the distinct lines of an error into one line for the status row.
-func formatReasons(l lang.Lang, err error) string {
-	var all []string
-	for line := range strings.Lines(l.Text("%v", err)) {
-		line = strings.TrimSpace(line)
-		if !slices.Contains(all, line) {
-			all = append(all, line)
+func (c *client) learnedNodes() []string {
+	if c.Learned == nil {
+		return nil
+	}
+	return c.Learned()
+}
+
+// beginNodeSearch starts looking for a node to replace the lost one, unless a search is running or has succeeded.
+func (c *client) beginNodeSearch(lost string, isSilent bool) {
+	if c.search != nil || c.next != nil {
+		return
+	}
+	ctx, stop := context.WithCancel(c.ctx)
+	s := newNodeSearch(c.Nodes, c.learnedNodes())
+	s.stop = stop
+	c.search = s
+	nodes := s.order(lost, isSilent)
+	c.running.Go(func() {
+		n, err := reconnect.Persist(ctx, nodes, c.dialNode, nil, func(address string, err error) bool {
+			return c.post(ctx, func() { c.handleNodeFailed(s, address, err) })
+		})
+		if err == nil && !c.post(ctx, func() { c.handleNodeFound(s, n) }) {
+			n.Close()
+		}
+	})
+}
+
+func (c *client) endNodeSearch() {
+	if c.search != nil {
+		c.search.stop()
+		c.search = nil
+	}
+}
+
+// handleNodeFound switches to a node that is ready to serve the terminal.
+func (c *client) handleNodeFound(s *nodeSearch, n *node) {
+	if s != c.search { // the search has ended meanwhile
+		n.Close()
+		return
+	}
+	c.endNodeSearch()
+	if c.link != nil { // close the unhealthy node's session first, so that it processes no more input
+		c.next = n
+		c.link.Close()
+		return
+	}
+	c.resumeOnNode(n)
+}
+
+// handleNodeFailed shows why a node has not accepted the terminal, and gives up if no node ever will.
+func (c *client) handleNodeFailed(s *nodeSearch, address string, err error) {
+	if s != c.search {
+		return
+	}
+	s.failures[address] = err
+	if c.local != nil {
+		c.local.explain(s.errorsOf(s.learned).withoutNetworkErrors(), s.errorsOf(s.configured))
+		c.printLongError(err)
+	}
+	if refusal := s.refusal(); refusal != nil {
+		c.endNodeSearch()
+		if c.link == nil {
+			c.exitOffline(exitFailed, refusal)
 		}
 	}
-	return strings.Join(all, "; ")
 }

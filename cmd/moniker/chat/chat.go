@@ -60,10 +60,13 @@ func runChat(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.W
 	}
 	defer d.Wait()
 	defer t.restoreMode()
-	status, err := resume.Run(ctx, resume.Config{Nodes: nodes.Names(), Learned: d.Learned, Dial: d.Dial, Open: func() (resume.Terminal, error) {
-		d.Settle()
-		return t.enterRawMode(append(os.Environ(), nodes.Env()...))
-	}})
+	status, err := resume.Run(ctx, resume.Config{
+		Nodes: nodes.Names(), Learned: d.Learned, Dial: d.Dial, Waiting: d.Waiting,
+		Open: func(name string) (resume.Terminal, error) {
+			d.Settle(name)
+			return t.enterRawMode(append(os.Environ(), nodes.Env()...))
+		},
+	})
 	if err == nil {
 		return status, nil
 	}

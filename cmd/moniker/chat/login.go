@@ -2,13 +2,13 @@ package chat
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/sshclient"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/reconnect"
 	"moniker/sshfront/resume"
 )
 
@@ -26,22 +26,28 @@ func FirstLogin(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out i
 	if err != nil {
 		return nil, err
 	}
-	var failed []error
-	for _, name := range nodes.Names() {
+	first, err := reconnect.First(ctx, nodes.Names(), func(ctx context.Context, name string) (login, error) {
 		conn, err := d.Dial(ctx, name)
-		if err == nil {
-			d.Settle()
-			conn.Close()
-			return d, nil
-		} else if ctx.Err() != nil {
-			return nil, cli.Failf("", "%s", l.Text("interrupted."))
+		if err != nil {
+			return login{}, &resume.NodeError{Node: name, Err: err}
 		}
-		failed = append(failed, &resume.NodeError{Node: name, Err: err})
-		if errors.Is(err, resume.ErrKey) {
-			break // dialing the next node would prompt for the same passphrase
-		}
+		return login{conn, name}, nil
+	}, d.Waiting)
+	switch {
+	case err == nil:
+		d.Settle(first.node)
+		first.Close()
+		return d, nil
+	case ctx.Err() != nil:
+		return nil, cli.Failf("", "%s", l.Text("interrupted."))
 	}
-	return nil, toCLIError(l, errors.Join(failed...), d.Banner())
+	return nil, toCLIError(l, err, d.Banner())
+}
+
+// login is a connection to a node.
+type login struct {
+	io.Closer
+	node string
 }
 
 // nonInteractivePrompter is a Prompter that prints warnings and fails every prompt.

@@ -17,6 +17,7 @@ import (
 type terminal struct {
 	ctx        context.Context // cancels a pending prompt
 	in, out    *os.File
+	firstState *term.State // the terminal state before any proxy has run
 	savedState *term.State // the terminal state before raw mode was set
 	cleanups   []func()
 }
@@ -28,7 +29,8 @@ func openTerminal(ctx context.Context, in, out any) (*terminal, bool) {
 	if !ok || !also || !term.IsTerminal(int(keys.Fd())) || !term.IsTerminal(int(screen.Fd())) {
 		return nil, false
 	}
-	return &terminal{ctx: ctx, in: keys, out: screen}, true
+	state, _ := term.GetState(int(keys.Fd()))
+	return &terminal{ctx: ctx, in: keys, out: screen, firstState: state}, true
 }
 
 // prompt prints the question and returns the result of calling read. If ctx is done first, it restores the terminal's
@@ -86,15 +88,19 @@ func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, localeLanguage().Text
 
 // ShareWithProxy implements sshclient.Terminal. It must be called before enterRawMode.
 func (t *terminal) ShareWithProxy() (screen io.Writer, restore func() (changed bool)) {
-	saved, err := term.GetState(int(t.in.Fd()))
 	return t.out, func() bool {
-		now, _ := term.GetState(int(t.in.Fd()))
-		changed := err == nil && now != nil && *now != *saved
+		changed := t.HidesInput()
 		if changed { // restore the mode only if it changed, because a background job is suspended when it sets the terminal mode
-			_ = term.Restore(int(t.in.Fd()), saved)
+			_ = term.Restore(int(t.in.Fd()), t.firstState)
 		}
 		return changed
 	}
+}
+
+// HidesInput implements sshclient.Terminal.
+func (t *terminal) HidesInput() bool {
+	now, _ := term.GetState(int(t.in.Fd()))
+	return t.firstState != nil && now != nil && *now != *t.firstState
 }
 
 // enterRawMode puts the terminal in raw mode and starts reading keyboard input. If environ has a variable twice, the

@@ -157,7 +157,7 @@ func (v *Client) connectChat(c *ssh.Client) {
 					return v.Dial()
 				}
 			},
-			Open: func() (resume.Terminal, error) {
+			Open: func(string) (resume.Terminal, error) {
 				return resume.Terminal{Keys: keys, Screen: &v.Out, Term: "xterm", Size: func() (int, int) { return 200, 50 }}, nil
 			},
 		})

@@ -64,7 +64,7 @@ func startChatClient(t *testing.T, locale string, width int, user string, nodes 
 		c.exit, c.Err = resume.Run(ctx, resume.Config{
 			Nodes: names,
 			Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return c.dial(user, node) },
-			Open: func() (resume.Terminal, error) {
+			Open: func(string) (resume.Terminal, error) {
 				return resume.Terminal{
 					Keys: c.keys, Resized: c.Resized, Screen: &c.Out, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1", "LC_MESSAGES": locale},
 					Size: func() (int, int) {

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,64 +30,35 @@ const (
 	clientVersion  = "SSH-2.0-moniker_chat"
 )
 
-// Prompter prompts and warns the user during the first login, until Dialer.Settle is called. A non-interactive
-// implementation returns errors from Ask and AskSecret.
-type Prompter interface {
-	Ask(question string) (string, error)
-	AskSecret(question string) (string, error) // does not echo the answer
-	Warn(text string)
-}
-
-// prompter wraps a Prompter. It shows each warning only once, and shows none after the first login.
-type prompter struct {
-	Prompter
-	lang           lang.Lang
-	firstLoginDone atomic.Bool
-	warned         sync.Map
-
-	refusals []error // errors from nodes that were skipped during the first login
-}
-
-// warnAboutSkippedNodes prints a warning for each node that was skipped during the first login because of a
-// non-retryable error. It is called before each prompt and after the login. Without these warnings, the user would
-// see the errors only if every node failed.
-func (p *prompter) warnAboutSkippedNodes() {
-	for _, err := range p.refusals {
-		p.warn("%s.", err)
-	}
-}
-
-func (p *prompter) warn(format string, args ...any) {
-	text := p.lang.Text(format, args...)
-	if _, alreadyWarned := p.warned.LoadOrStore(text, true); !alreadyWarned && !p.firstLoginDone.Load() {
-		p.Warn(text)
-	}
-}
-
-// Dialer connects to nodes. Until Settle marks the first login as complete, only one Dial may run at a time, because
-// it may prompt the user. Afterwards its methods are safe for concurrent use.
+// Dialer connects to nodes. Its methods are safe for concurrent use. Until Settle marks the first login as complete, a
+// Dial may prompt the user.
 type Dialer struct {
-	prompter      *prompter
-	verifier      *hostKeyVerifier
-	keys          *keyring
-	proxyLimiters map[proxyOption]*proxyLimiter
-	refused       recentRefusals
-	addresses     *dnscache.Cache
+	prompter  *prompter
+	verifier  *hostKeyVerifier
+	keys      *keyring
+	first     *firstLogin
+	routes    *routes
+	refused   recentRefusals
+	addresses *dnscache.Cache
 
 	running sync.WaitGroup
 
-	mu      sync.Mutex
-	learned []*host
-	banner  string
+	mu            sync.Mutex
+	learned       []*host
+	preferred     string // the node that accepted the first login
+	banner        string
+	proxyLimiters map[proxyOption]*proxyLimiter
 }
 
 // Dialer returns a Dialer for the nodes. It fails if the key given with -i cannot be used.
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
-	user := &prompter{Prompter: p, lang: n.Lang}
+	user := &prompter{user: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
-		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
+		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}, firstLogins: map[string]login{}}}
+	d.first = newFirstLogin()
+	d.routes = &routes{options: n.options, found: map[target]*host{}}
 	d.addresses = dnscache.New(net.DefaultResolver)
-	d.proxyLimiters = newProxyLimiters(n.hosts)
+	d.proxyLimiters = map[proxyOption]*proxyLimiter{}
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
 	}
@@ -98,12 +68,31 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	return d, nil
 }
 
-// Settle marks the first login as complete. Later dials do not use the Prompter, and authenticate with the user name
-// and key of the last successful login. If that login went through a certificate authority, they use any certificate
-// that logs in to the same account.
-func (d *Dialer) Settle() {
+// Settle marks the login at the named node as the first login. Later dials do not use the Prompter, and authenticate
+// with the user name and key of that login. If it went through a certificate authority, they use any certificate that
+// logs in to the same account.
+func (d *Dialer) Settle(name string) {
 	d.prompter.warnAboutSkippedNodes()
-	d.prompter.firstLoginDone.Store(true)
+	d.keys.settle(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.preferred = name
+}
+
+// Names returns the names of all nodes, given and learned. The node that accepted the first login comes first, so that
+// the next login does not wait again for a node that is off.
+func (d *Dialer) Names() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var names []string
+	for _, h := range slices.Concat(d.verifier.hosts, d.learned) {
+		if h.label == d.preferred {
+			names = slices.Insert(names, 0, h.label)
+		} else {
+			names = append(names, h.label)
+		}
+	}
+	return names
 }
 
 // Banner returns the last authentication banner that a node sent. Nodes use the banner to explain why they refuse a
@@ -135,11 +124,10 @@ func (d *Dialer) hostByName(name string) *host {
 
 // Dial connects to a node and authenticates. Errors that a retry would not fix have type *resume.RefusedError.
 func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
-	client, err := d.dial(ctx, name)
-	if errors.As(err, new(*resume.RefusedError)) && !d.prompter.firstLoginDone.Load() {
-		d.prompter.refusals = append(d.prompter.refusals, &resume.NodeError{Node: name, Err: err})
+	if d.prompter.firstLoginDone.Load() {
+		return d.dial(ctx, name)
 	}
-	return client, err
+	return d.dialFirst(ctx, name)
 }
 
 func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
@@ -195,9 +183,10 @@ func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingC
 		var done func()
 		offer, done, err = d.keys.newKeyOffer(h)
 		defer done()
+		defer context.AfterFunc(ctx, done)() // an agent may be waiting for the user's consent
 	}
 	if err == nil {
-		client, err = d.handshake(h, offer, r)
+		client, err = d.handshake(ctx, h, offer, r)
 	}
 	if err != nil {
 		r.conn.Close()
@@ -206,16 +195,20 @@ func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingC
 }
 
 // handshake verifies the host and authenticates the user.
-func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client, error) {
+func (d *Dialer) handshake(ctx context.Context, h *host, offer *keyOffer, r pendingConn) (client *ssh.Client, _ error) {
 	nc := r.conn
+	turn := d.newSigningTurn()
+	defer func() { turn.end(client) }()
 	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
 	// the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
 	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) }
 	_ = nc.SetDeadline(time.Now().Add(r.timeout))
 	var hostKeyErr, signErr error
-	offer.beforeSign, offer.afterSign = clearDeadline, func(err error) {
-		signErr = err
-		extendDeadline()
+	offer.aroundSign = func(sign func() error) error {
+		clearDeadline()
+		defer extendDeadline()
+		signErr = turn.sign(ctx, sign)
+		return signErr
 	}
 	var acceptedKey ssh.PublicKey // nil until the host key is accepted
 	conn, chans, reqs, err := ssh.NewClientConn(nc, h.address(), &ssh.ClientConfig{
@@ -229,6 +222,7 @@ func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client
 				return errHostKey
 			}
 			r.onHostKey()
+			turn.recordHostKey()
 			clearDeadline()
 			defer extendDeadline()
 			hostKeyErr = d.verifier.verify(h, r.remote, key)
@@ -264,8 +258,8 @@ func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client
 	default:
 		return nil, &resume.RefusedError{Err: lang.New("none of your keys is let in as %s", offer.host.user)}
 	}
-	admitted := d.startDiscovery(h, conn, &referringNode{host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
-	if err := d.keys.confirmLogin(conn, offer, admitted); err != nil {
+	isAdmitted := d.startDiscovery(h, conn, &referringNode{routes: d.routes, host: h.configuredHost(), key: acceptedKey, local: r.local}, reqs)
+	if err := d.keys.confirmLogin(conn, offer, isAdmitted); err != nil {
 		return nil, err
 	}
 	clearDeadline()
@@ -275,9 +269,9 @@ func (d *Dialer) handshake(h *host, offer *keyOffer, r pendingConn) (*ssh.Client
 }
 
 // startDiscovery starts learning the other nodes' addresses and the next host key from a connected node. Its
-// goroutines exit when the connection closes. It reports whether the node has listed the addresses, which it does
-// only for an admitted user.
-func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) (admitted bool) {
+// goroutines exit when the connection closes. The returned function reports whether the node lists the addresses,
+// which it does only for an admitted user. Only the first login waits for that list.
+func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <-chan *ssh.Request) (isAdmitted func() bool) {
 	if h.config.get("updatehostkeys") == "ask" {
 		d.prompter.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
 	}
@@ -286,8 +280,19 @@ func (d *Dialer) startDiscovery(h *host, conn ssh.Conn, v *referringNode, reqs <
 		defer close(closed)
 		d.verifier.handleGlobalRequests(h, conn, v, reqs)
 	})
-	d.running.Go(func() { d.refreshNodesLoop(conn, v, closed) })
-	return d.learnNodes(conn, v)
+	learnOnce := sync.OnceValue(func() bool { return d.learnNodes(conn, v) })
+	d.running.Go(func() {
+		if !waitForClose(closed, firstRefreshDelay) {
+			learnOnce()
+		}
+		for !waitForClose(closed, nodeRefreshInterval) {
+			d.learnNodes(conn, v)
+		}
+	})
+	if !d.prompter.firstLoginDone.Load() {
+		learnOnce()
+	}
+	return learnOnce
 }
 
 // Wait blocks until all connections are closed, their proxies have exited, and all writes to known_hosts have

@@ -102,7 +102,7 @@ func TestUnsupportedCipherIsNotReportedAsWrongPassphrase(t *testing.T) {
 	rig.RequireTools(t, "ssh-keygen")
 	path, u := t.TempDir()+"/key", &fakePrompter{answers: []string{"", "right"}}
 	rig.Run(t, exec.Command("ssh-keygen", "-t", "ed25519", "-a", "1", "-N", "right", "-Z", "aes256-gcm@openssh.com", "-f", path), time.Minute).Want(t, 0)
-	if _, err := loadKeyFile(path, &prompter{Prompter: u}).decrypt(); !strings.Contains(fmt.Sprint(err), "ssh-add") || len(u.asked) != 2 {
+	if _, err := loadKeyFile(path, &prompter{user: u}).decrypt(); !strings.Contains(fmt.Sprint(err), "ssh-add") || len(u.asked) != 2 {
 		t.Errorf("%v, after %q", err, u.asked)
 	}
 }
@@ -123,14 +123,16 @@ func (a *refusingAgent) Sign(key ssh.PublicKey, data []byte) (*ssh.Signature, er
 func TestAgentSigningFailureIsFatalOnlyAtFirstLogin(t *testing.T) {
 	n, keys := fakeNode{key: "host"}.start(t), &refusingAgent{Agent: agent.NewKeyring()}
 	must(t, keys.Add(agent.AddedKey{PrivateKey: rig.PrivateKey("a")}))
-	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+serveAgent(t, keys))
+	socket := serveAgent(t, keys)
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+socket)
 	if _, err := d.Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), "-i KEY") {
 		t.Errorf("at the first login: %v", err)
 	}
 	keys.allowSign.Store(true)
+	d = newTestDialer(t, &fakePrompter{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+socket)
 	_, err := dialAndClose(t, d, n.address, n)
 	must(t, err)
-	d.Settle()
+	d.Settle(n.address)
 	keys.allowSign.Store(false)
 	if _, err := d.Dial(t.Context(), n.address); isRefusal(err) || !errors.Is(err, resume.ErrKey) {
 		t.Errorf("at a later login: %v", err)
@@ -171,7 +173,7 @@ func TestFailoverReusesUserAndKeyOfFirstLogin(t *testing.T) {
 		"Host n1", "Port "+a.port, "User bob", "IdentityAgent "+socket, "Host n2", "Port "+b.port)
 	_, err := dialAndClose(t, d, "n1", a)
 	must(t, err)
-	d.Settle()
+	d.Settle("n1")
 	must(t, keys.RemoveAll())
 	if login, err := dialAndClose(t, d, "n2", b); !errors.Is(err, resume.ErrKey) || isRefusal(err) {
 		t.Errorf("while the agent lacks the key: %q, %v", login, err)
@@ -191,7 +193,7 @@ func TestPassphraseIsNotRequestedAgainOnReconnect(t *testing.T) {
 		if login, err := dialAndClose(t, d, n.address, n); login != "alice with a" {
 			t.Errorf("%q, %v", login, err)
 		}
-		d.Settle()
+		d.Settle(n.address)
 	}
 	if len(u.asked) != 2 || !strings.Contains(u.asked[1], "locked") {
 		t.Errorf("asked: %q", u.asked)
@@ -221,7 +223,7 @@ func TestRefusalWithoutKeySaysHowToCreateOne(t *testing.T) {
 }
 
 func TestAlreadyUsedKeysAreOfferedLast(t *testing.T) {
-	o := &keyOffer{beforeSign: func() {}, afterSign: func(error) {}}
+	o := &keyOffer{aroundSign: func(sign func() error) error { return sign() }}
 	for _, name := range []string{"a", "b", "c"} {
 		o.keys = append(o.keys, identity{public: testPublicKey(name), signer: rig.Key(name)})
 	}

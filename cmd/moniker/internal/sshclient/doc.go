@@ -34,11 +34,14 @@
 //	keyfile.go     reads the user's key files
 //	keys.go        selects and orders the keys to offer
 //	dial.go        connects to a node
+//	prompter.go    asks and warns the user
+//	firstlogin.go  lets the dials of the first login run side by side, and ask the user once
 //	relogin.go     keeps a client that reconnects in its account, also with a renewed certificate
 //	proxy.go       connects through ProxyJump or ProxyCommand
 //	proxyargs.go   builds the command line of a proxy
 //	tunnel.go      wraps a proxy process as a net.Conn
 //	proxylimit.go  limits how often a proxy is started
 //	learned.go     learns the other nodes' addresses from a connected node
+//	routes.go      applies ssh_config to the learned names
 //	print.go       generates an ssh_config for users of plain OpenSSH
 package sshclient

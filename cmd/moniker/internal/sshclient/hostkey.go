@@ -173,7 +173,7 @@ func (k *hostKeyVerifier) approveAndRecordKey(h *host, key ssh.PublicKey) error 
 func (k *hostKeyVerifier) confirm(question, fingerprint string) error {
 	k.prompter.warnAboutSkippedNodes()
 	for question += " (yes/no) "; ; question = k.prompter.lang.Text("Type yes, no or the fingerprint: ") {
-		answer, err := k.prompter.Ask(question)
+		answer, err := k.prompter.ask(question)
 		answer = strings.TrimSpace(answer)
 		switch {
 		case err != nil, strings.EqualFold(answer, "yes"), answer == fingerprint:

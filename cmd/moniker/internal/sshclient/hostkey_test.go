@@ -27,7 +27,7 @@ func TestHostKeyIsConfirmedOnceAndRecordedUnderOneName(t *testing.T) {
 	again := newTestDialer(t, &fakePrompter{}, dir, list)
 	_, err := dialAndClose(t, again, b.address, b)
 	must(t, err)
-	again.Settle()
+	again.Settle(b.address)
 	for _, d := range []*Dialer{d, again} {
 		if _, err := d.Dial(t.Context(), impostor.address); !errors.Is(err, errHostKey) || !isRefusal(err) {
 			t.Errorf("another key: %v", err)
@@ -101,7 +101,7 @@ func TestRunningClientAcceptsHostKeyOnceItIsRecorded(t *testing.T) {
 	dir, n := t.TempDir(), fakeNode{key: "host"}.start(t)
 	d := newTestDialer(t, &fakePrompter{}, dir, n.address)
 	d.verifier.accepted = testPublicKey("before the rotation")
-	d.Settle()
+	d.Settle(n.address)
 	if _, err := d.Dial(t.Context(), n.address); !errors.Is(err, errHostKey) || !strings.Contains(err.Error(), "log in once with ssh") {
 		t.Errorf("unknown key: %v", err)
 	}
@@ -117,7 +117,7 @@ func TestHostKeyErrorOfSkippedNodeIsShownAsWarning(t *testing.T) {
 	_, refusal := d.Dial(t.Context(), a.address)
 	_, err := dialAndClose(t, d, b.address, b)
 	must(t, err)
-	d.Settle()
+	d.Settle(b.address)
 	if !errors.Is(refusal, errHostKey) || len(u.warnings) != 1 || !strings.Contains(u.warnings[0], a.address+": "+refusal.Error()) {
 		t.Errorf("after %v, the warnings are %q", refusal, u.warnings)
 	}

@@ -141,7 +141,7 @@ func (f *keyFile) decrypt() (ssh.Signer, error) {
 		return f.signer, f.decryptErr
 	}
 	for range maxPassphraseAttempts {
-		text, err := f.prompter.AskSecret(f.prompter.lang.Text("Passphrase for %s: ", f.path))
+		text, err := f.prompter.askSecret(f.prompter.lang.Text("Passphrase for %s: ", f.path))
 		if err != nil {
 			return nil, err
 		}

@@ -28,9 +28,10 @@ type keyring struct {
 	onlyExplicit bool   // offer only that key and its certificates
 	prompter     *prompter
 
-	mu        sync.Mutex
-	files     map[string]*keyFile // cached by path, so that each passphrase is requested only once
-	lastLogin login
+	mu          sync.Mutex
+	files       map[string]*keyFile // cached by path, so that each passphrase is requested only once
+	firstLogins map[string]login    // the logins before Dialer.Settle, by node
+	lastLogin   login
 }
 
 // identity is a key or a certificate that may be offered.
@@ -240,8 +241,7 @@ type keyOffer struct {
 	host       *host // supplies the user name and configuration
 	keys       []identity
 	used       []identity
-	beforeSign func()      // called before each signature, which may prompt the user
-	afterSign  func(error) // called with the result of each signature
+	aroundSign func(sign func() error) error // runs each signature, which may prompt the user
 }
 
 // authMethods returns the authentication methods that the configuration allows, in order of preference.
@@ -291,10 +291,11 @@ func (s trackingSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 }
 
 // SignWithAlgorithm implements ssh.AlgorithmSigner.
-func (s trackingSigner) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
+func (s trackingSigner) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (signature *ssh.Signature, _ error) {
 	s.offer.used = append(s.offer.used, s.identity)
-	s.offer.beforeSign()
-	signature, err := sign(s.signer, r, data, algorithm)
-	s.offer.afterSign(err)
+	err := s.offer.aroundSign(func() (err error) {
+		signature, err = sign(s.signer, r, data, algorithm)
+		return err
+	})
 	return signature, err
 }

@@ -14,15 +14,19 @@ import (
 	"moniker/sshfront/resume"
 )
 
-// nodeRefreshInterval is how often the node list is fetched, because cluster membership can change during a session.
-const nodeRefreshInterval = time.Minute
+// The node list is fetched again and again, because cluster membership can change during a session.
+const (
+	firstRefreshDelay   = time.Second // after a failover, so that the request does not delay it
+	nodeRefreshInterval = time.Minute
+)
 
 // referringNode describes a verified node that has told the client the addresses of other nodes. The client trusts
 // those other nodes if they present the referrer's host key.
 type referringNode struct {
-	host  *host         // the command-line host whose configuration applies
-	key   ssh.PublicKey // the accepted host key of the referring node
-	local bool          // whether the referring node was reached through a loopback address
+	routes *routes
+	host   *host         // the command-line host whose configuration applies
+	key    ssh.PublicKey // the accepted host key of the referring node
+	local  bool          // whether the referring node was reached through a loopback address
 }
 
 // Learned returns the addresses of the cluster's nodes that were not given on the command line. They can be passed to
@@ -47,7 +51,7 @@ func (r *referringNode) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 	}
 	for _, address := range nodes.Addresses[:min(len(nodes.Addresses), resume.MaxNodes)] {
 		if h := r.newLearnedHost(address); h != nil {
-			all = append(all, h)
+			all = append(all, r.routes.apply(h))
 		}
 	}
 	return all, true
@@ -83,24 +87,11 @@ func (d *Dialer) resolveNames(hosts []*host) {
 	}
 }
 
-// refreshNodesLoop refreshes the learned nodes periodically until done is closed.
-func (d *Dialer) refreshNodesLoop(conn ssh.Conn, v *referringNode, done <-chan struct{}) {
-	for {
-		select {
-		case <-done:
-			return
-		case <-time.After(nodeRefreshInterval):
-			d.learnNodes(conn, v)
-		}
-	}
-}
-
 // safeHostName matches host names that cannot be mistaken for an option and have no shell metacharacters, because a
-// ProxyCommand may pass the name to another program.
+// ProxyCommand or a "Match exec" rule may pass the name to another program.
 var safeHostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 
 // newLearnedHost returns a host for an address that a node has sent, or nil if the address is invalid or not allowed.
-// It does not run ssh -G, because a "Match exec" rule would pass the untrusted address to a shell.
 func (r *referringNode) newLearnedHost(address string) *host {
 	name, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)

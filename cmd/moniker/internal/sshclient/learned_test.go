@@ -106,7 +106,7 @@ func TestNodesThatWereNeverDialedAreReachedWithoutDNS(t *testing.T) {
 	d.addresses = dnscache.New(&dns)
 	_, err := dialAndClose(t, d, first.address, first)
 	must(t, err)
-	d.Settle()
+	d.Settle(first.address)
 	dns.Down.Store(true)
 	for name, n := range map[string]*fakeNode{"listed": listed, "learned": learned} {
 		if _, err := dialAndClose(t, d, name+":"+n.port, n); err != nil {
@@ -115,5 +115,28 @@ func TestNodesThatWereNeverDialedAreReachedWithoutDNS(t *testing.T) {
 	}
 	if _, err := d.Dial(t.Context(), "impostor:"+impostor.port); !errors.Is(err, errHostKey) {
 		t.Errorf("another host key at a remembered address: %v", err)
+	}
+}
+
+func TestLearnedNameFollowsSSHConfig(t *testing.T) {
+	second := fakeNode{key: "host"}.start(t)
+	first := fakeNode{key: "host", peers: []string{"chat1:2222", "chat2:" + second.port, "chat3:2222"}}.start(t)
+	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), first.address+",typed", acceptNew,
+		"Host typed chat1", "HostName 192.0.2.1", "Port 2222",
+		"Host chat2", "HostName 127.0.0.1",
+		"Host chat3", "ProxyCommand sh -c 'echo gate of %h >&2'")
+	var dns cmdtest.Resolver
+	dns.Down.Store(true)
+	d.addresses = dnscache.New(&dns)
+	_, err := dialAndClose(t, d, first.address, first)
+	must(t, err)
+	d.Settle(first.address)
+	if got := d.Learned(); !slices.Equal(got, first.peers[1:]) {
+		t.Fatalf("learned %q", got)
+	}
+	_, err = dialAndClose(t, d, "chat2:"+second.port, second)
+	must(t, err)
+	if _, err := d.Dial(t.Context(), "chat3:2222"); fmt.Sprint(err) != "ProxyCommand: gate of chat3" {
+		t.Errorf("through its own proxy: %v", err)
 	}
 }

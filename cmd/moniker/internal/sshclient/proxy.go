@@ -16,6 +16,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/lang"
+	"moniker/sshfront/reconnect"
 	"moniker/sshfront/resume"
 )
 
@@ -28,26 +29,83 @@ const (
 // Terminal is an optional interface of a Prompter. It lets a proxy command prompt on the user's terminal during the
 // first login, until Dialer.Settle is called.
 type Terminal interface {
-	// ShareWithProxy saves the terminal's mode and returns its output stream. The returned function restores the
-	// saved mode and reports whether the mode had changed.
+	// ShareWithProxy returns the terminal's output stream. The returned function restores the terminal's
+	// mode and reports whether the mode had changed.
 	ShareWithProxy() (screen io.Writer, restore func() (changed bool))
+	// HidesInput reports whether a proxy has changed the terminal's mode, as it does to read a password.
+	HidesInput() bool
 }
 
-// dialProxy logs in to a host through its proxy. If it returns an error, the proxy process has exited.
-func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer) (*ssh.Client, error) {
-	limiter := d.proxyLimiters[o]
+// terminalForProxy returns the user's terminal, or nil if a proxy must not prompt.
+func (d *Dialer) terminalForProxy() Terminal {
+	if terminal, is := d.prompter.user.(Terminal); is && !d.prompter.firstLoginDone.Load() {
+		return terminal
+	}
+	return nil
+}
+
+func (d *Dialer) proxyHidesInput() bool {
+	terminal := d.terminalForProxy()
+	return terminal != nil && terminal.HidesInput()
+}
+
+// proxyMode says how a proxy runs.
+type proxyMode int
+
+const (
+	detached    proxyMode = iota // it cannot prompt
+	interactive                  // it has the user's terminal
+	trial                        // it cannot prompt, and gets the terminal later if it does not reach its node
+)
+
+var errTrialFailed = errors.New("the proxy has not reached its node without the terminal")
+
+// dialProxy logs in to a host through its proxy. One proxy at a time has the terminal. If that proxy is not asking for a
+// password, its node may be off, so this one is tried without the terminal meanwhile.
+func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer) (client *ssh.Client, err error) {
+	if d.terminalForProxy() == nil {
+		return d.runProxy(ctx, h, o, offer, detached)
+	}
+	patient, cancel := context.WithTimeout(ctx, reconnect.Patience)
+	defer cancel()
+	if d.first.terminal.take(patient) != nil {
+		if ctx.Err() == nil && d.first.answering.Load() == 0 && !d.proxyHidesInput() {
+			if client, err := d.runProxy(ctx, h, o, offer, trial); err != errTrialFailed {
+				return client, err
+			}
+		}
+		if err := d.first.terminal.take(ctx); err != nil {
+			return nil, err
+		}
+	}
+	defer func() { d.passOn(d.first.terminal, client) }()
+	return d.runProxy(ctx, h, o, offer, interactive)
+}
+
+// shareTerminal lends the terminal to a proxy. Its mode is not restored during a prompt of another dial.
+func (d *Dialer) shareTerminal() (io.Writer, func() bool) {
+	screen, restore := d.prompter.user.(Terminal).ShareWithProxy()
+	return screen, func() bool {
+		d.prompter.mu.Lock()
+		defer d.prompter.mu.Unlock()
+		return restore()
+	}
+}
+
+// runProxy starts a proxy and logs in through it. If it returns an error, the proxy process has exited.
+func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer, mode proxyMode) (*ssh.Client, error) {
+	limiter := d.limiterOf(o)
 	if err := limiter.wait(ctx); err != nil {
 		return nil, err
 	}
-	terminal, canPrompt := d.prompter.Prompter.(Terminal)
-	canPrompt = canPrompt && !d.prompter.firstLoginDone.Load()
+	canPrompt := mode == interactive
 	cmd, err := o.command(h, canPrompt)
 	if err != nil {
 		return nil, &resume.RefusedError{Err: lang.New("%s: %s", o.name, err)}
 	}
 	stderr, restore := &stderrTail{screen: io.Discard}, func() bool { return false }
 	if canPrompt {
-		stderr.screen, restore = terminal.ShareWithProxy()
+		stderr.screen, restore = d.shareTerminal()
 	}
 	restore = sync.OnceValue(restore)
 	defer restore()
@@ -68,11 +126,14 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *k
 		return client, nil
 	}
 	t.wait()
+	if mode == trial && !t.reachedNode.Load() {
+		return nil, errTrialFailed
+	}
 	atPassword := restore()
 	if atPassword && !t.reachedNode.Load() && errors.Is(err, errNoResponse) {
 		// The user may still be typing a password for the proxy that timed out. Read and discard the remaining
 		// keystrokes, so that they reach neither the chat nor the shell.
-		_, _ = d.prompter.AskSecret(d.prompter.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.label))
+		d.prompter.waitForEnter(d.prompter.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.label))
 	}
 	lines := stderr.lastLines(maxStderrLines)
 	if i := slices.IndexFunc(lines, loginDeniedPattern.MatchString); i >= 0 && !t.reachedNode.Load() {

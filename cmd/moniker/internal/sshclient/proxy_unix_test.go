@@ -15,6 +15,8 @@ import (
 
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/cmd/moniker/internal/dnscache"
+	"moniker/sshfront/reconnect"
+	"moniker/test/support/long"
 	"moniker/test/support/rig"
 )
 
@@ -23,7 +25,10 @@ type fakeTerminal struct {
 	fakePrompter
 	screen          bytes.Buffer
 	pendingRestores int
+	hidesInput      bool
 }
+
+func (f *fakeTerminal) HidesInput() bool { return f.hidesInput }
 
 func (f *fakeTerminal) ShareWithProxy() (io.Writer, func() bool) {
 	f.pendingRestores++
@@ -134,7 +139,7 @@ func TestDeniedBastionLoginIsNotRetriedForNextNode(t *testing.T) {
 		dir, u := t.TempDir(), &fakeTerminal{}
 		d := newTestDialer(t, u, dir, "one,two", `ProxyCommand sh -c 'echo %h >>`+dir+`/starts; printf "\033[2JPermission denied (password)." >&2'`)
 		if firstLoginDone {
-			d.Settle()
+			d.Settle("one")
 		}
 		for _, name := range []string{"one", "two"} {
 			_, err := d.Dial(t.Context(), name)
@@ -178,5 +183,33 @@ func TestGeneratedSSHConfigAllowsTimeForProxyPrompts(t *testing.T) {
 	must(t, err)
 	if c := nodes.hosts[0].config; c.get("connecttimeout") != "60" || !c.isOn("proxyusefdpass") {
 		t.Error(readFileOrEmpty(dir + "/printed"))
+	}
+}
+
+// The proxy of the first node has the terminal, and never reaches its node.
+func TestSecondProxyRunsBesideFirstUnlessPasswordIsTyped(t *testing.T) {
+	long.SkipIfShort(t, "it waits a second for the first proxy")
+	t.Parallel()
+	for _, typing := range []bool{false, true} {
+		t.Run(fmt.Sprint(typing), func(t *testing.T) {
+			t.Parallel()
+			n, u := fakeNode{key: "host"}.start(t), &fakeTerminal{hidesInput: typing}
+			d := newTestDialer(t, u, t.TempDir(), "one,two", acceptNew, relayProxyCommand(t, n))
+			must(t, d.first.terminal.take(t.Context()))
+			limit := time.Minute
+			if typing {
+				limit = reconnect.Patience + reconnect.Stagger
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			conn, err := d.Dial(ctx, "two")
+			if err == nil {
+				conn.Close()
+			}
+			d.Wait()
+			if (err != nil) != typing {
+				t.Errorf("the second node: %v", err)
+			}
+		})
 	}
 }

@@ -26,15 +26,14 @@ type proxyLimiter struct {
 	backoff  time.Duration
 }
 
-// newProxyLimiters returns one limiter for each distinct proxy that the hosts use.
-func newProxyLimiters(hosts []*host) map[proxyOption]*proxyLimiter {
-	limiters := map[proxyOption]*proxyLimiter{}
-	for _, h := range hosts {
-		if o, ok := h.proxy(); ok {
-			limiters[o] = newProxyLimiter()
-		}
+// limiterOf returns the limiter that all hosts with this proxy share.
+func (d *Dialer) limiterOf(o proxyOption) *proxyLimiter {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.proxyLimiters[o] == nil {
+		d.proxyLimiters[o] = newProxyLimiter()
 	}
-	return limiters
+	return d.proxyLimiters[o]
 }
 
 func newProxyLimiter() *proxyLimiter {

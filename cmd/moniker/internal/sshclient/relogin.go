@@ -54,11 +54,16 @@ func (l login) sharesPrincipal(id identity) bool {
 	})
 }
 
+// settle makes the login at the named node the one that reconnects must continue.
+func (k *keyring) settle(name string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.lastLogin = k.firstLogins[name]
+	k.prompter.firstLoginDone.Store(true)
+}
+
 // settledLogin returns the login that a reconnect must continue. It is zero during the first login.
 func (k *keyring) settledLogin() login {
-	if !k.prompter.firstLoginDone.Load() {
-		return login{}
-	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.lastLogin
@@ -68,7 +73,11 @@ func (k *keyring) settledLogin() login {
 func (k *keyring) recordLogin(next login) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if last := k.lastLogin; k.prompter.firstLoginDone.Load() && last.host != nil {
+	if !k.prompter.firstLoginDone.Load() {
+		k.firstLogins[next.host.label] = next
+		return true
+	}
+	if last := k.lastLogin; last.host != nil {
 		if !last.allows(next) {
 			return false
 		}
@@ -80,7 +89,7 @@ func (k *keyring) recordLogin(next login) bool {
 
 // confirmLogin asks the node which account has logged in, and records the login. It returns an error if the
 // connection must not be used.
-func (k *keyring) confirmLogin(conn ssh.Conn, o *keyOffer, admitted bool) error {
+func (k *keyring) confirmLogin(conn ssh.Conn, o *keyOffer, isAdmitted func() bool) error {
 	next, refusal := login{host: o.host}, errOtherAccount
 	if n := len(o.used); n > 0 {
 		next.key = o.used[n-1].public
@@ -98,7 +107,7 @@ func (k *keyring) confirmLogin(conn ssh.Conn, o *keyOffer, admitted bool) error 
 		} else if len(answer) > 0 {
 			refusal = lang.New("%s. %s", errOtherAccount, strings.TrimSuffix(safe.Line(string(answer)), "."))
 		}
-		next.provisional = !listed && (!admitted || nodeTrouble(conn) != nil)
+		next.provisional = !listed && (!isAdmitted() || nodeTrouble(conn) != nil)
 	}
 	if k.recordLogin(next) {
 		return nil
@@ -122,6 +131,7 @@ func nodeTrouble(conn ssh.Conn) error {
 func (d *Dialer) redialAccount(ctx context.Context, h *host, last login) (*ssh.Client, error) {
 	inAgent, done := agentKeys(last.host.agent)
 	defer done()
+	defer context.AfterFunc(ctx, done)() // an agent may be waiting for the user's consent
 	d.keys.reloadFiles()
 	var cause error
 	for _, id := range last.rankCertificates(d.keys.candidates(last.host, inAgent)) {

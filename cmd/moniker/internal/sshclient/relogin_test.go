@@ -105,7 +105,9 @@ func (u *certificateUser) wantLogin(want string) {
 	_, got, _ := conn.SendRequest("whoami", true, nil)
 	conn.Close()
 	u.dialer.Wait()
-	u.dialer.Settle()
+	if !u.dialer.prompter.firstLoginDone.Load() {
+		u.dialer.Settle("n1")
+	}
 	if string(got) != want {
 		u.Fatalf("logged in as %q, want %q", got, want)
 	}

@@ -55,7 +55,7 @@ func (p *simTerminal) runChat(ctx context.Context, nodes []string) {
 	_, _ = resume.Run(ctx, resume.Config{ // the error is ignored, because other checks fail if the client exits early
 		Nodes: nodes,
 		Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return p.d.dial(p.actor, p.login, node) },
-		Open: func() (resume.Terminal, error) {
+		Open: func(string) (resume.Terminal, error) {
 			return resume.Terminal{
 				Keys: p.keys, Screen: p.screen, Term: p.screen.model.term, Env: map[string]string{"NO_COLOR": "1"},
 				Size: p.screen.size, Resized: p.resized,

@@ -557,7 +557,7 @@ func (r *placeSim) runChat(ctx context.Context, pc *placeClient) {
 				return nil, search.Err()
 			}
 		},
-		Open: func() (resume.Terminal, error) {
+		Open: func(string) (resume.Terminal, error) {
 			return resume.Terminal{Keys: pc.keys, Screen: &pc.out, Term: r.term, Size: func() (int, int) { return 200, 24 }}, nil
 		},
 	})
