@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"moniker/sshfront/reconnect"
 )
 
 const (
@@ -28,14 +30,14 @@ type connection struct {
 }
 
 // serve logs in and handles the connection until it is unusable. It closes the link, and returns the reason.
-func (c *connection) serve() error {
+func (c *connection) serve(loginTimeout time.Duration) error {
 	var running sync.WaitGroup
 	defer c.resetInFlightCalls()
 	defer running.Wait()
 	defer c.link.Close()
 	silent := make(chan (<-chan struct{}))
 	if p, is := c.link.conn.(pinger); is {
-		c.link.sendHello(c.hello())
+		c.link.sendHello(c.hello(), loginTimeout)
 		running.Go(func() { c.watch(c.link.ctx, p, silent) })
 	}
 	running.Go(c.writeLoop)
@@ -87,9 +89,14 @@ func (c *Client) resetInFlightCalls() {
 
 // readLoop handles the node's events and silences until the connection becomes unusable, and returns the reason.
 func (c *connection) readLoop(silent <-chan (<-chan struct{})) error {
+	impatient := time.After(reconnect.Patience)
 	for {
 		var err error
 		select {
+		case <-impatient:
+			if !c.served {
+				c.reportNodeStatus(c.link.node, ErrWaiting)
+			}
 		case e := <-c.link.events:
 			err = c.handleEvent(c.link.ctx, e)
 		case answered := <-silent:

@@ -63,7 +63,7 @@ func (k *link) awaitAnswer(ctx context.Context, hello []byte) error {
 	if _, is := k.conn.(pinger); is {
 		return nil
 	}
-	k.sendHello(hello)
+	k.sendHello(hello, helloTimeout)
 	return k.await(ctx, k.spoke)
 }
 
@@ -78,9 +78,9 @@ func (k *link) await(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// sendHello starts the login. It must be called only once.
-func (k *link) sendHello(hello []byte) {
-	k.setTimeout(helloTimeout, errNoAnswer)
+// sendHello starts the login, and sets the link's timeout. It must be called only once.
+func (k *link) sendHello(hello []byte, timeout time.Duration) {
+	k.setTimeout(timeout, errNoAnswer)
 	k.hello <- hello
 }
 

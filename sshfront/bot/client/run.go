@@ -57,7 +57,7 @@ func (l *reconnectLoop) reconnects() bool { return l.admitted || l.config.Persis
 func (l *reconnectLoop) serveRound(r *round) error {
 	for k := l.dialFirst(l.ctx, r); k != nil; {
 		c := connection{reconnectLoop: l, link: k, greeted: make(chan struct{})}
-		err := c.serve()
+		err := c.serve(r.loginTimeout())
 		if l.ctx.Err() != nil || err == errQuit || l.isPermanentError(err) {
 			return err
 		}

@@ -24,6 +24,15 @@ type round struct {
 	failed []error
 }
 
+// loginTimeout returns how long a node that has answered the dial may take for the login. A node without quorum does
+// not answer the hello, so the timeout is short while another node is left to try.
+func (r *round) loginTimeout() time.Duration {
+	if len(r.nodes) > 1 {
+		return noQuorumTimeout
+	}
+	return helloTimeout
+}
+
 // beginRound waits until the next round is due, and returns it. The round has no nodes if ctx ends first.
 func (l *reconnectLoop) beginRound(ctx context.Context) *round {
 	if !sleep(ctx, time.Until(l.nextRound)) {

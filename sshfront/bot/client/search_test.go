@@ -31,10 +31,21 @@ func TestDarkFirstNodeDelaysLoginByOneStagger(t *testing.T) {
 func TestSlowLoginIsNotRepeatedOnOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSSHCluster(t, 0)
-		s.delay.Store(int64(5 * time.Second))
+		s.delay.Store(int64(noQuorumTimeout - time.Millisecond))
 		s.run()
 		s.timeRequest("sync")
 		s.assertLog("n1 hello, n1 sync")
+	})
+}
+
+func TestOnlyLastNodeMayTakeLongForLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSSHCluster(t, 0)
+		s.delay.Store(int64(2 * noQuorumTimeout))
+		s.run()
+		s.timeRequest("sync")
+		s.assertLog("n1 hello, n2 hello, n2 sync")
+		s.assertReports("n1: waiting for an answer, n1: does not answer, n2: <nil>")
 	})
 }
 
