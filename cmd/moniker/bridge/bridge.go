@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
@@ -24,7 +23,7 @@ func connect(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, errs io.
 		return client.Config{}, nil, err
 	}
 	return client.Config{
-		Nodes: func() []string { return slices.Concat(nodes.Names(), d.Learned()) },
+		Nodes: d.Names,
 		Dial: func(ctx context.Context, node string) (io.ReadWriteCloser, error) {
 			conn, err := d.Dial(ctx, node)
 			if err != nil {
