@@ -21,7 +21,7 @@ var untranslated = map[string]string{
 	"sent before the client's language is known": "gate handshake.go refuse.go sshfront.acceptChannel",
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind chat.OfferRefusal host.NoMajority
 		record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
-		resume/decode.go resume.openSession resume.readFrame resume.In push.post`,
+		resume/decode.go resume.requestResume resume.readFrame resume.In push.post`,
 	"for operators and programmers": `config.go host.Validate chathistory.errMemoryOnly ops.nonMemberAuditFunc ops.Invite pubkey plain.Read
 		plain.UnreadableSecret nick/makehan.go internal/authority/authority.go`,
 	"the command line of moniker is English":   "chat.Command chat.readLine",
