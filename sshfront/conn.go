@@ -182,7 +182,7 @@ func (c *conn) handleGlobalRequest(ctx context.Context, wg *sync.WaitGroup, r *s
 	c.Heard()
 	switch allowed := c.allowRequest(); {
 	case r.Type == resume.ReadyRequest:
-		c.handleReadyRequest(r)
+		c.handleReadyRequest(r, allowed)
 	case allowed && r.Type == resume.NodesRequest:
 		c.handleNodesRequest(r)
 	case allowed && r.Type == resume.AccountRequest:

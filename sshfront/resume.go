@@ -14,11 +14,19 @@ import (
 
 // This file handles the requests of moniker chat, which moves a terminal from node to node. See package resume.
 
-// handleReadyRequest replies with whether this node is ready to serve a terminal.
-func (c *conn) handleReadyRequest(r *ssh.Request) {
-	if r.WantReply {
-		_ = r.Reply(true, ssh.Marshal(resume.Ready{Node: c.srv.NodeName, Trouble: c.srv.Trouble()}))
+// handleReadyRequest replies with whether this node is ready to serve a terminal. allowed reports whether the request is
+// within the rate limit, above which the reply has no message of the day.
+func (c *conn) handleReadyRequest(r *ssh.Request, allowed bool) {
+	if !r.WantReply {
+		return
 	}
+	ready := resume.Ready{Node: c.srv.NodeName, Trouble: c.srv.Trouble()}
+	if allowed && ready.Trouble != "" && string(r.Payload) == resume.WithMotd {
+		if motd := c.newClient().Motd(); motd.Text != "" {
+			ready.Motd = ssh.Marshal(resume.Motd{Nick: motd.Nick, Text: motd.Text})
+		}
+	}
+	_ = r.Reply(true, ssh.Marshal(ready))
 }
 
 // handleAccountRequest replies with the account of a login through an authority, or else with the certificate's fault.

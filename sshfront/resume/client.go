@@ -94,7 +94,7 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 		if errs.isRefusedByAll() {
 			return exitFailed, errs
 		}
-		return exitNoNode, errs
+		return exitNoNode, noNodeError{errs}
 	}
 	if c.terminal, err = cfg.Open(n.address); err != nil {
 		n.Close()

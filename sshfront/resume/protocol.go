@@ -35,6 +35,17 @@ const (
 type Ready struct {
 	Node    string // the node's name
 	Trouble string // why the node cannot serve a terminal; "" if it can
+	Motd    []byte `ssh:"rest"` // a marshalled Motd, or empty; see WithMotd
+}
+
+// WithMotd is the payload of a ReadyRequest that also asks for the message of the day, which may name a spare server.
+// A node sends that message only if it cannot serve a terminal and admits the client.
+const WithMotd = "motd"
+
+// Motd is the message of the day.
+type Motd struct {
+	Nick string // the author's nickname; may be empty
+	Text string
 }
 
 // MaxNodes is the maximum number of addresses in a Nodes reply.

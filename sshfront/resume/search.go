@@ -49,13 +49,13 @@ func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 
 func askIfReady(conn ssh.Conn) error {
 	var ready Ready
-	switch ok, answer, err := conn.SendRequest(ReadyRequest, true, nil); {
+	switch ok, answer, err := conn.SendRequest(ReadyRequest, true, []byte(WithMotd)); {
 	case err != nil:
 		return errNoAnswer
 	case !ok || ssh.Unmarshal(answer, &ready) != nil:
 		return &RefusedError{lang.New("is not a moniker node")}
 	case ready.Trouble != "":
-		return notReadyError(ready.Trouble)
+		return troubleOf(ready)
 	}
 	return nil
 }

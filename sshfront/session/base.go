@@ -174,6 +174,9 @@ func (b *base) reportLoginUnanswered(sent bool) endReason {
 		cause, text = endOutcomeUnknown, b.screen.Text("%s, so nobody knows yet whether you are %s now.", noAnswer, b.requestedNick)
 	}
 	b.screen.ShowRefusal(text + b.otherNodesHint(b.screen.Text(" Through another node:")))
+	if motd := b.client.Motd(); motd.Text != "" {
+		b.screen.ShowHint(texts.FormatMotd(b.screen.Prefs.Lang, motd.Nick, motd.Text))
+	}
 	return cause
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -63,6 +64,24 @@ func (c *Client) notCaughtUpError() *End {
 		text += h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)
 	}
 	return &End{Cause: Unreachable, Text: text}
+}
+
+// Motd returns the message of the day for a client whose login the node cannot complete, because the message may name
+// a spare server. It returns zero unless the node admits the client. The state of a starting or removed node may admit
+// a key that was removed long ago, so such a node returns zero too.
+func (c *Client) Motd() (m setting.Motd) {
+	if health := c.host.Health(); health.Standing == Starting || health.Removed {
+		return m
+	}
+	var admission admissionResult
+	c.host.View(func(st *fsm.State) {
+		admission = c.checkAdmission(st)
+		m = st.Settings().Motd()
+	})
+	if c.loginDeniedText(admission) != "" {
+		return setting.Motd{}
+	}
+	return m
 }
 
 // isKnown reports whether the client's key is listed, or belongs to a user or an operator.
