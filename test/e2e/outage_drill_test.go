@@ -15,12 +15,41 @@ import (
 // answer within it.
 const shortDrillWait = 15 * time.Second * slower
 
+// releasedDrill has the examples under "A drill" in the manual of 0.7.0, which teams have installed as cron jobs.
+const releasedDrill = `Match user drill
+  IdentityFile ~/.ssh/drill
+  IdentitiesOnly yes
+moniker admin bot add drill
+echo /set push on | ssh -T drill@chat1
+#!/bin/sh
+status=0
+for node in chat1 chat2 chat3; do
+  echo /notify test | ssh -T drill@$node >/dev/null || { echo "$node: the push test failed"; status=1; }
+done
+id=$(ssh -n drill@chat1 send --json lobby '@all this is a drill, please answer here' | jq -r .id)
+ssh -n drill@chat1 rollcall --wait 15m lobby "$id" || status=1
+exit $status
+`
+
+// TestDrillOfManualWithNtfy runs today's page, so it also runs the released drill as long as this test passes.
+func TestDrillOfManualIsTheReleasedOne(t *testing.T) {
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/outage.md"), "### A drill")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var drill strings.Builder
+	for _, example := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		drill.WriteString(example[1])
+	}
+	if drill.String() != releasedDrill {
+		t.Errorf("the drill has changed, so the released one needs a run of its own:\n%s", &drill)
+	}
+}
+
 // TestDrillOfManualWithNtfy runs the drill of docs/outage.md once to success, and once for each cause of a failure. The
 // runs share a cluster and depend on their order.
 func TestDrillOfManualWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t)
 	rig.RequireTools(t, "jq")
-	d.installCard()
+	d.installCard("laptop")
 	script := d.setUpDrill()
 	everybody := d.colleagues()
 
@@ -73,10 +102,10 @@ func (d outageDay) resetTestPushLimits() {
 // setUpDrill creates the drill's account as the page says, and returns the page's script. The page's two commands need
 // one machine with a node, the key and the card, which is chat3.
 func (d outageDay) setUpDrill() (script string) {
-	d.hosts["chat3"].writeFile(".ssh/known_hosts", d.mustRun("laptop", "cat .ssh/known_hosts").Out)
+	d.installCard("chat3")
 	_, block, _ := strings.Cut(d.page, "Match user drill\n")
 	block, _, _ = strings.Cut(block, "```")
-	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("laptop", "cat .ssh/config").Out+"Match user drill\n"+block)
+	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("chat3", "cat .ssh/config").Out+"Match user drill\n"+block)
 	key := d.mustRun("chat3", "ssh-keygen -q -t ed25519 -N '' -f .ssh/drill; cat .ssh/drill.pub").Out
 	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")
 	setup, rest := d.example("### A drill")

@@ -14,7 +14,7 @@ import (
 // accounts of five others are active without them, and lena has never logged in.
 func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t, "chat2", "chat3")
-	d.installCard()
+	d.installCard("laptop")
 	d.typeLines("gina", "chat2", "/join #inc-db")
 	d.typeLines("jon", "chat2", "/join #builds")
 	for _, user := range []string{"alice", "kim"} { // kim's earlier activity in both rooms is no answer.
@@ -31,8 +31,8 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	ines := d.startReconnectLoop("ines", bobsNode, otherNode)
 	alice := d.openTerminal("ssh", "alice", otherNode)
 	alice.sendLine("@all the database is down, go to #inc-db")
-	alice.waitFor("3 are connected, and 5 more have push.", waitTimeout)
-	alice.waitFor("/rollcall shows who has answered.", waitTimeout)
+	alice.waitFor("Called 10 members. Nothing alerts these, so phone them:", waitTimeout)
+	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
 	for _, unattended := range []*terminal{bob, hugo, ines} {
 		unattended.waitFor("@all the database is down", waitTimeout)
 	}

@@ -25,6 +25,7 @@ type outageDay struct {
 	*testing.T
 	hosts            map[string]*namedHost
 	page             string
+	card             card // printed before the outage
 	plain, certified []string
 	nodes            map[string]*rig.Process
 	phones           map[string]*rig.Output // the subscriptions, by user
@@ -46,31 +47,68 @@ func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
 	}
 	d.nodes = startNodesByManual(t, d.hosts)
 	d.setUpTeam()
+	printCard, _ := d.example("### A card for each colleague")
+	d.card = d.hosts["chat2"].printCard("env MONIKER_DIR=data " + printCard)
 	return d
 }
 
 func TestDayOfOutageWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t)
 	d.runExample("# When all else is down", "").Want(t, exitOK, "renew", "12 members. Without push: 4. Locked out if single sign-on fails: 6.")
-	bob := d.openTerminal("moniker chat -p 2222", "bob", "chat1")
+	d.addJob()
+	for _, user := range []string{"erin", "hugo"} {
+		d.hosts["laptop"].run(loginLine("ssh -p 2222", user, "chat2"), "/ignore alice\n").Want(t, exitOK)
+	}
+	bob := d.openTerminal("moniker chat -p 2222", "bob", "chat1") // He has no card yet.
 
 	d.issueCertificates(expired)
 	d.stopDNS()
-	d.killLeader()
+	d.mustRun("chat1", "moniker admin node lead chat1")
+	d.powerOff("chat1")
 	bob.waitFor("reconnected to", waitTimeout)
 
-	d.installCard()
+	d.installCard("laptop")
 	alice := d.openTerminal("ssh", "alice", "chat2")
-	alice.sendLine("@all the database is down")
-	alice.waitFor("1 of the team is not in #lobby.", waitTimeout)
-	assertMatches(t, strings.Join(strings.Fields(alice.screenText()), " "), `Called 10 members: 1 is connected, and 7 more have push\. Neither: erin, jon\.`)
-	bob.waitFor("@all the database is down", waitTimeout)
-	d.checkPhones()
+	d.passOnCommitMessage(alice)
+	d.sendAlert()
+	bob.waitFor(alertText, waitTimeout)
+	carol := d.openTerminal("moniker chat", "carol", strings.TrimPrefix(d.card.chatCommand(t), "moniker chat "))
+	carol.sendLine("on my way")
+	alice.waitForMessage("carol", "on my way", waitTimeout)
+	d.callMissingColleagues(alice)
+
+	alice.sendLine("@all I need everybody")
+	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
+	assertMatches(t, strings.Join(strings.Fields(alice.screenText()), " "), `Called 10 members\. Nothing alerts these, so phone them: erin, jon, lena\.`)
 	d.letEverybodyIn()
 	alice.waitForMatch(0, `11 of 11 have answered alice's call`, waitTimeout)
 
-	d.restartNode("chat1")
+	d.powerOn("chat1")
 	d.checkTimeline()
+	d.leaveOnlyNamedNode(alice)
+}
+
+// leaveOnlyNamedNode lets kim name only chat3, which then loses power. Her client finds the others' addresses in the card.
+func (d outageDay) leaveOnlyNamedNode(reader *terminal) {
+	d.typeLines("kim", "chat3", "/join #lobby")
+	kim := d.openTerminal("moniker chat", "kim", "chat3")
+	d.powerOff("chat3")
+	kim.sendLine("still here")
+	kim.waitForMatch(0, `reconnected to chat[12]`, waitTimeout)
+	reader.waitForMessage("kim", "still here", waitTimeout)
+}
+
+// powerOff drops all packets of a node's machine and kills the node, so that no peer sees a connection close.
+func (d outageDay) powerOff(name string) {
+	m := d.hosts[name].machine
+	m.addDropRules(d.T, m.inboundRule(), m.outboundRule())
+	stopNode(d.T, d.nodes[name], syscall.SIGKILL)
+}
+
+func (d outageDay) powerOn(name string) {
+	m := d.hosts[name].machine
+	m.removeDropRules(d.T, m.inboundRule(), m.outboundRule())
+	d.restartNode(name)
 }
 
 // killLeader makes chat1 the leader, and kills it.
@@ -203,30 +241,10 @@ func (d outageDay) stopDNS() {
 	assertNever(d.T, hostsFileTTL, "a push arrives before the call", func() bool { return d.phones["dave"].Has(`"message"`) })
 }
 
-// installCard makes the laptop trust only the card's addresses and fingerprint.
-func (d outageDay) installCard() {
-	_, card, _ := strings.Cut(d.page, "```ssh_config\n")
-	card, _, _ = strings.Cut(card, "```")
-	laptop := d.hosts["laptop"]
-	for _, n := range []string{"1", "2", "3"} {
-		card = strings.ReplaceAll(card, "192.0.2."+n, d.hosts["chat"+n].machine.ip)
-	}
-	laptop.writeFile(".ssh/config", card)
-	term := newTerminal(d.T, "alice", laptop.demo.env, laptop.shellCommandLine(loginLine("ssh", "alice", "chat3")+" who")...)
-	term.waitFor("[fingerprint])?", waitTimeout)
-	term.sendLine(mustFindInOutput(d.T, d.mustRun("chat2", "moniker admin hostkey show").Out, `SHA256:\S{43}`))
-	if exit := term.waitForExit(); exit != exitOK {
-		d.Fatalf("the first login with the card has the status %d:\n%s", exit, term.transcript())
-	}
-}
-
-func (d outageDay) checkPhones() {
-	for user, phone := range d.phones {
-		phone.Await(d.T, `"priority":5`)
-		if hasText := phone.Has("#lobby alice: @all the database is down"); hasText == (user == "dave") {
-			d.Errorf("%s got:\n%s", user, phone)
-		}
-	}
+// installCard leaves a host with nothing but the card to find and trust the nodes.
+func (d outageDay) installCard(host string) {
+	d.hosts[host].forgetServers()
+	d.hosts[host].paste(d.card)
 }
 
 func (d outageDay) letEverybodyIn() {
