@@ -61,13 +61,16 @@ func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
 	return url, words[len(words)-1]
 }
 
+const testPushText = "Push works."
+
 // subscription is a user's open stream of pushes from ntfy.
 type subscription struct {
 	topic  string
 	stream *rig.Output
 }
 
-// await returns the first push that contains the text. It fails the test if any push is more than a plain message.
+// await returns the first push that contains the text. It fails the test if any push is more than a plain message,
+// except that a test push must have the priority of a call.
 func (s subscription) await(t *testing.T, text string) string {
 	t.Helper()
 	var found string
@@ -77,11 +80,17 @@ func (s subscription) await(t *testing.T, text string) string {
 			if json.Unmarshal([]byte(line), &event) != nil || event["event"] != "message" {
 				continue
 			}
+			found, _ = event["message"].(string)
+			if strings.HasPrefix(found, testPushText) {
+				if event["priority"] != float64(callPriority) {
+					t.Fatalf("this test push does not ring like a call: %s", line)
+				}
+				delete(event, "priority")
+			}
 			fields := strings.Join(slices.Sorted(maps.Keys(event)), " ")
 			if fields != "event expires id message time title topic" || event["title"] != "moniker" {
 				t.Fatalf("this push is not a plain message: %s", line)
 			}
-			found, _ = event["message"].(string)
 			if strings.Contains(found, text) {
 				return true
 			}
@@ -140,7 +149,7 @@ func TestPushThroughNtfy(t *testing.T) {
 
 	c.makeLeader(t, "n1")
 	c.runSSH(t, "alice", "alice", "n2", "/notify test\n").Want(t, exitOK, testPushAccepted)
-	alice.await(t, "Push works.")
+	alice.await(t, testPushText)
 
 	// The leader dies while alice's push waits. bob's alert fires during the failover.
 	alerts := startAlertmanager(t, c.demoCluster, startWebhook(t, c.demoCluster).url, "group_wait: 100ms")

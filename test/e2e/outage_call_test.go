@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,8 +15,6 @@ const (
 	alertText     = "@all db1 does not answer"
 	callPriority  = 5
 )
-
-var clockTime = regexp.MustCompile(`\d\d:\d\d`)
 
 // phonePush is a message that ntfy has delivered to a phone.
 type phonePush struct {
@@ -68,8 +65,9 @@ func (d outageDay) sendAlert() {
 func (d outageDay) callMissingColleagues(alice *terminal) {
 	alice.runStep(commandStep{"/rollcall", `(?s)have answered ci's call.*Missing: [^.]*frank.*/call NAME TEXT`})
 	answerFor := func(user string) string {
-		answer := d.typeLines("alice", "chat3", "/call "+user+" we need you")
-		return clockTime.ReplaceAllString(strings.ReplaceAll(answer.Out+answer.Err, user, "NAME"), "")
+		r := d.typeLines("alice", "chat3", "/call "+user+" we need you")
+		_, answer, _ := strings.Cut(r.Out, "[to "+user+"]")
+		return strings.ReplaceAll(answer+r.Err, user, "NAME")
 	}
 	for _, c := range []struct{ ignores, listens, answer string }{
 		{"erin", "jon", "NAME is offline and has no push, so phone them."},

@@ -31,7 +31,7 @@ ssh -n drill@chat1 rollcall --wait 15m lobby "$id" || status=1
 exit $status
 `
 
-// TestDrillOfManualWithNtfy runs today's page, so it also runs the released drill as long as this test passes.
+// The test below runs today's page. It also covers the released drill as long as both are the same.
 func TestDrillOfManualIsTheReleasedOne(t *testing.T) {
 	_, section, _ := strings.Cut(readRepoFile(t, "docs/outage.md"), "### A drill")
 	section, _, _ = strings.Cut(section, "\n## ")

@@ -84,13 +84,12 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 	alice.waitForMatch(0, `11 of 11 have answered alice's call`, waitTimeout)
 
 	d.powerOn("chat1")
-	d.checkTimeline()
 	d.leaveOnlyNamedNode(alice)
+	d.checkTimeline()
 }
 
 // leaveOnlyNamedNode lets kim name only chat3, which then loses power. Her client finds the others' addresses in the card.
 func (d outageDay) leaveOnlyNamedNode(reader *terminal) {
-	d.typeLines("kim", "chat3", "/join #lobby")
 	kim := d.openTerminal("moniker chat", "kim", "chat3")
 	d.powerOff("chat3")
 	kim.sendLine("still here")
