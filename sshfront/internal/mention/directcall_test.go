@@ -1,8 +1,10 @@
 package mention_test
 
 import (
+	"fmt"
 	"regexp"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -15,11 +17,15 @@ import (
 	"moniker/sshfront/internal/testkey"
 )
 
-// withTeam runs a test on a closed server. bob and carol are connected, and dave is offline.
+// closeServer admits only a team. bob and carol are connected, and dave is offline.
+func closeServer(f *fronttest.Fixture) {
+	f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol", "dave")...)
+	f.JoinRoom("dave", "ops")
+}
+
 func withTeam(t *testing.T, test func(*fronttest.Fixture)) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
-		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol", "dave")...)
-		f.JoinRoom("dave", "ops")
+		closeServer(f)
 		test(f)
 	})
 }
@@ -85,20 +91,21 @@ func TestIgnoredCallerCannotTell(t *testing.T) {
 	for _, caller := range directCallers() {
 		for _, to := range []string{"bob", "dave"} {
 			t.Run(caller.name+" to "+to, func(t *testing.T) {
-				var seen []any
-				for _, ignored := range []string{"carol", "alice"} {
-					t.Run(ignored, func(t *testing.T) {
-						withTeam(t, func(f *fronttest.Fixture) {
-							f.ApplyAsUser(to, fsm.SetIgnored{Who: testkey.ID(ignored), On: true})
-							client := caller.call(f, to)
-							f.Wait(3 * time.Minute)
-							text := client.Text() + f.RunCommand("history --json @"+to).Text()
-							seen = append(seen, []any{varying.ReplaceAllString(text, "N"), client.ExitStatuses()})
-							if len(seen) == 2 {
-								f.AssertEqual("what an ignored caller sees", seen[1], seen[0])
-							}
-						})
+				t.Parallel()
+				observe := func(ignored string) (seen string) {
+					synctest.Test(t, func(t *testing.T) {
+						f := fronttest.NewFixture(t, fronttest.InterfaceByName("terminal"))
+						closeServer(f)
+						f.ApplyAsUser(to, fsm.SetIgnored{Who: testkey.ID(ignored), On: true})
+						client := caller.call(f, to)
+						f.Wait(3 * time.Minute)
+						text := client.Text() + f.RunCommand("history --json @"+to).Text()
+						seen = fmt.Sprint(varying.ReplaceAllString(text, "N"), client.ExitStatuses())
 					})
+					return seen
+				}
+				if got, want := observe("alice"), observe("carol"); got != want {
+					t.Errorf("an ignored caller sees %s\nanother sees %s", got, want)
 				}
 			})
 		}
