@@ -123,7 +123,8 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 			d.mustExec("alice", "history lobby").Want(t, 0, "alice: asked in the room")
 			d.mustExec("alice", "history @standup").Want(t, 0, "alice: asked in private")
 			d.mustExec("alice", "send lobby @all the bot is here")
-			d.mustExec("alice", "rollcall lobby").Want(t, 1, "0 of 1 have answered") // This command never yields.
+			d.mustExec("bob", "send lobby here")
+			d.mustExec("alice", "rollcall lobby").Want(t, 0, "1 of 1 have answered") // This command never yields.
 		})
 	}
 }
