@@ -156,6 +156,10 @@ func TestPipedTextCallsWithFlagAndShowsAnswer(t *testing.T) {
 		f.AssertEqual("status", exit, 0)
 		f.AssertEqual("calls", isLastMessageCall(f), true)
 		checkOutput(t, note, "Called 2 members")
+
+		exit, _, note = fronttest.StartServer(f.T, f.Cluster.N1, nil).ExecWithInput("bob", "send --call ops", "db3 too\n")
+		f.AssertEqual("status of a call that comes too soon", exit, 1)
+		checkOutput(t, note, "was called a short time ago")
 	})
 }
 

@@ -120,7 +120,12 @@ func TestCallerLearnsWhyUserIsNotAlerted(t *testing.T) {
 			t.Helper()
 			exit, _, got := server.ExecWithInput("alice", "send --call @"+to, "wake up")
 			sent := messagesOfAliceTo(f, to)
-			if exit != 0 || got != "moniker: "+note+"\n" || sent[len(sent)-1].Call != isCall {
+			wantExit := 0
+			if !isCall {
+				wantExit = 1
+				note += "\nmoniker: the text was sent, but it has called nobody."
+			}
+			if exit != wantExit || got != "moniker: "+note+"\n" || sent[len(sent)-1].Call != isCall {
 				t.Errorf("exit %d with %q and %+v, want %q", exit, got, sent[len(sent)-1], note)
 			}
 		}
