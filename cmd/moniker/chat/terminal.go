@@ -36,6 +36,9 @@ func openTerminal(ctx context.Context, in, out any) (*terminal, bool) {
 // prompt prints the question and returns the result of calling read. If ctx is done first, it restores the terminal's
 // mode and returns the context's error.
 func (t *terminal) prompt(question string, read func() (string, error)) (string, error) {
+	if err := t.ctx.Err(); err != nil {
+		return "", err
+	}
 	saved, err := term.GetState(int(t.in.Fd()))
 	if err != nil {
 		return "", err

@@ -130,9 +130,9 @@ func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *ke
 		return nil, errTrialFailed
 	}
 	atPassword := restore()
-	if atPassword && !t.reachedNode.Load() && errors.Is(err, errNoResponse) {
-		// The user may still be typing a password for the proxy that timed out. Read and discard the remaining
-		// keystrokes, so that they reach neither the chat nor the shell.
+	if atPassword && !t.reachedNode.Load() && (errors.Is(err, errNoResponse) || ctx.Err() != nil) {
+		// The proxy has timed out, or another node has answered first. The user may still be typing its password. Read
+		// and discard the remaining keystrokes, so that they reach neither the chat nor the shell.
 		d.prompter.waitForEnter(d.prompter.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.label))
 	}
 	lines := stderr.lastLines(maxStderrLines)
