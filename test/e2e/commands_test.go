@@ -151,6 +151,7 @@ func chatSteps() []commandStep {
 		{"/msg bob hello", `\[to bob\]  hello`},
 		{"bob: /msg alice hi", `\[to alice\]  hi`},
 		{"/dm bob again", `\[to bob\]  again`},
+		{"/call bob wake up", `(?s)\[to bob\]  wake up.*rang nobody`},
 		{"/reply yes", `\[to bob\]  yes`},
 		{"/query bob", `DM with bob`},
 		{"/query", `#lobby alice> `},

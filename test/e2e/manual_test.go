@@ -63,6 +63,15 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 			}
 		})
 	}
+	t.Run("calls of a script", func(t *testing.T) {
+		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)
+		hosts["chat2"].run("ssh -p 2222 bob@chat1 join ops", "").Want(t, exitOK)
+		for _, line := range shellLines(readSection(t, "docs/scripts.md", "Calls")) {
+			if strings.Contains(line, " send --call ") {
+				assertMatches(t, hosts["laptop"].run(line, "").Want(t, exitOK).Err, `phone them`)
+			}
+		}
+	})
 	t.Run("a bot whose key is missing does not log in as its author", func(t *testing.T) {
 		script, _ := cutFirstExample(readRepoFile(t, "docs/bots.md"))
 		_, withoutKeygen, _ := strings.Cut(script, "\n")

@@ -104,6 +104,8 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	case strings.HasPrefix(l, "git log "):
 		runCommitMessageCommand(t, d, l)
 		return "script"
+	case strings.Contains(l, " send --call "): // Calls need a closed server, so TestFirstExampleOfEveryPageWorks runs these commands.
+		return "script"
 	case strings.Contains(l, " moniker.conf"): // TestFirstExampleOfEveryPageWorks runs these commands too.
 		return "ssh config"
 	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
@@ -141,15 +143,15 @@ func runArchiveCommand(t *testing.T, d *demoCluster, l string) {
 }
 
 // runCommitMessageCommand runs the documented command that posts a commit message in #ops. The message has call words,
-// which must alert no user.
+// which must call no user.
 func runCommitMessageCommand(t *testing.T, d *demoCluster, l string) {
 	t.Helper()
 	rig.RequireTools(t, "git")
 	const commit = `cd "$0"; git init -q; git -c user.name=alice -c user.email=alice@example.org commit -q --allow-empty -m "$1"; `
 	l = strings.Replace(l, "-p 2222 alice@chat1", "-F "+d.path("ssh_config")+" alice@n1", 1)
 	d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
-	run(t, d.env, "", "sh", "-ec", commit+l, t.TempDir(), "@Channel ＠all @here").Want(t, exitOK)
-	posted := d.runSSH(t, "alice", "alice", "n1", "", "history", "--json", "ops").Want(t, exitOK, "(at)Channel (at)all (at)here")
+	run(t, d.env, "", "sh", "-ec", commit+l, t.TempDir(), "@Channel ＠all").Want(t, exitOK)
+	posted := d.runSSH(t, "alice", "alice", "n1", "", "history", "--json", "ops").Want(t, exitOK, " @Channel ＠all")
 	if strings.Contains(posted.Out, `"call":true`) || strings.Contains(posted.Out, `"here":true`) {
 		t.Errorf("%s alerts the room: %s", l, posted)
 	}
