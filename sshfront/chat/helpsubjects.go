@@ -23,7 +23,7 @@ func explainSubject(c Call, name string) (text, command string) {
 
 func explainCalls(c Call) string {
 	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone at once. "+
-		"You are told whom the call cannot reach, and /rollcall shows who has answered.")) + "\n" +
+		"You are told whom nothing alerts, and /rollcall shows who has answered.")) + "\n" +
 		c.wrapText(c.Lang.Text("To answer a call, write in its room, or in the room that it names. @here alerts only connected members. See also /help push"))
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
@@ -58,6 +59,7 @@ func TestCallWordDoesNotCallByChance(t *testing.T) {
 			{"@everyone", piped}, {"@channel", piped}, {"@room, @all", piped}, {"@room,@all", piped}, {"@all@bob look", piped},
 			{"\n@all look", piped}, {" @all look", piped}, {"\u3000@所有人 挂了", piped},
 			{"(@all)", program}, {"  @room = 1", program}, {"🔥 @all look", program}, {"**@all** look", program}, {"【@所有人】挂了", program},
+			{":fire: @all look", program}, {":siren::siren: @all look", program}, {"ℹ️ @all look", program},
 			{"look, @all!", person}, {"@here @all", person}, {"x\n@room = 1", person}, {"@allan @all", person}, {"1 @all", person},
 			{"> db is down\n@all", person}, {"db2@所有人", person}, {">90% fail @all", person}, {"全是502@all 快来", person},
 			{"挂了 @所有人", person}, {"@bob@all look", person}, {"db down--@all", person},
@@ -161,6 +163,29 @@ func TestPipedTextCallsWithFlagAndShowsAnswer(t *testing.T) {
 		f.AssertEqual("status of a call that comes too soon", exit, 1)
 		checkOutput(t, note, "was called a short time ago")
 	})
+}
+
+func TestSendWithCallFailsUnlessItHasCalled(t *testing.T) {
+	for _, keeps := range []string{"all", "nothing"} {
+		fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+			server := fronttest.StartServer(f.T, f.Cluster.N1, nil)
+			want := func(status int, command, text string) {
+				exit, _, note := server.ExecWithInput("bob", command, text)
+				f.AssertEqual(fmt.Sprintf("with /keep %s, the status of %s < %q, which says %q,", keeps, command, text, note), exit, status)
+			}
+			if keeps == "nothing" {
+				f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
+			}
+			want(1, "send --call ops", "")
+			want(0, "send --call --id first ops", "db2 is down")
+			for range 2 { // the second command skips the message
+				want(1, "send --call --id soon ops", "db3 too")
+			}
+			if keeps == "all" {
+				want(0, "send --call --id first ops", "db2 is down")
+			}
+		})
+	}
 }
 
 func TestCallOfEmptyRoomSaysSo(t *testing.T) {

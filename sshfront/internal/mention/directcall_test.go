@@ -189,3 +189,14 @@ func TestCallOfOneUserLeavesRollOfRoom(t *testing.T) {
 		alice.AssertShown(`Called 3 members.*1 of 3 have answered alice's call .* Missing: bob, dave\.`)
 	})
 }
+
+func TestCallOfRoomByCommandPointsToCallWord(t *testing.T) {
+	withTeam(t, func(f *fronttest.Fixture) {
+		for _, to := range []string{"all", "@All", "#ops"} {
+			terminal := f.Open(fronttest.InterfaceByName("terminal"), f.MustDial(), "ops")
+			terminal.Input("/call " + to + " db down\n")
+			f.WaitIdle()
+			terminal.AssertShown("To call a room, write @all")
+		}
+	})
+}

@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/internal/clientkind"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/markup"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
@@ -39,9 +40,6 @@ var incidentalSign = regexp.MustCompile(`(?:^|[\s"'=(])(?:[\w.-]*\w|[+\\-])@[[:a
 // Each of these matches the part of a text in which the @ of a call word can stand.
 var (
 	wholeText = regexp.MustCompile(`(?s).*`)
-
-	// A program passes on the text of others, such as commit messages, in which a call word can stand by chance.
-	beforeFirstWord = regexp.MustCompile(`^[^\pL\pN]*`)
 
 	// Verbatim text may be source code. A tab or two spaces before an @ are its indentation.
 	leadingSign = regexp.MustCompile(`^(?:\s*\n)?\p{Zs}?[@＠]`)
@@ -81,7 +79,7 @@ func (a Actor) callingPart(verbatim bool) *regexp.Regexp {
 	case a.Kind.IsPerson():
 		return wholeText
 	}
-	return beforeFirstWord
+	return markup.BeforeFirstWord // A program passes on the text of others, in which a call word can stand by chance.
 }
 
 // usableCallWords returns the call words that are not the nickname of a member. If all are, they all call, so that
@@ -209,6 +207,10 @@ func (a Actor) findPosted(text string, before room.Room) history.Message {
 	after := a.RoomProperties()
 	return history.Message{Here: after.Alerted != before.Alerted, Call: after.Called != before.Called}
 }
+
+// HasCalled reports whether the actor's last message with this text is a call. before holds the properties that the
+// room had before the post.
+func (a Actor) HasCalled(text string, before room.Room) bool { return a.findPosted(text, before).Call }
 
 func (a Actor) explainRefusedCall() string {
 	switch may := fsm.Query(a.View, func(st *fsm.State) fsm.Answer { return st.MayCall(a.Place, a.Who) }); {

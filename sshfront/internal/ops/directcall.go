@@ -13,7 +13,7 @@ import (
 // recipient. The note does not depend on the recipient's ignore list, which is private.
 func (a Actor) directCallNote(to lease.Status, text string) string {
 	a = a.WithPlace(room.Conversation(a.Who, to.Owner))
-	hasCalled := a.findPosted(text, room.Room{}).Call
+	hasCalled := a.HasCalled(text, room.Room{})
 	note := fsm.Query(a.View, func(st *fsm.State) string {
 		switch {
 		case lookup.IsLockedOut(st, to.Owner):

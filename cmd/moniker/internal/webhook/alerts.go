@@ -1,10 +1,11 @@
 package webhook
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"moniker/sshfront/markup"
 )
 
 // endOfWord matches the end of a word that is no part of a link or of a package such as @here/maps.
@@ -13,8 +14,13 @@ const endOfWord = `[._]*(?:$|[^\w/.-])`
 var (
 	// roomWord matches a word that addresses a whole channel.
 	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(here|channel|everyone|all)` + endOfWord)
-	// leadingCallWord matches a text in which no letter or digit stands before a call word.
-	leadingCallWord = regexp.MustCompile(`(?i)^[^\pL\pN]*@(?:channel|everyone|all)` + endOfWord)
+	// leadingCallWord matches a call word at the start of a text, without its @.
+	leadingCallWord = regexp.MustCompile(`(?i)^(?:channel|everyone|all)` + endOfWord)
+	// addressingSigns matches signs that end in the @ of a mention, and not of code, a quotation or an escape.
+	addressingSigns = regexp.MustCompile("^(?:[^`>]*[^`>+\\\\])?@$")
+
+	// shownFields are the fields that hold a sender's whole texts, or lead to them. Rich text is split into runs.
+	shownFields = []string{"text", "pretext", "title", "fallback", "value", "attachments", "blocks", "fields"}
 )
 
 // lateWordWarning explains content.hasLateCallWord to the sender and the operator.
@@ -57,16 +63,18 @@ func (r *renderer) findAlerts(m object, text string) alerts {
 	return found
 }
 
-// beginsWithCallWord reports whether any text in a JSON value begins with a call word. The rendered post cannot show
+// beginsWithCallWord reports whether a shown text in a JSON value begins with a call word. The rendered post cannot show
 // that, because it has colours, titles and other texts before the text that the sender has written.
 func beginsWithCallWord(v any) bool {
 	switch v := v.(type) {
 	case string:
-		return strings.Contains(v, "@") && leadingCallWord.MatchString(renderMrkdwn(v))
+		text := renderMrkdwn(v)
+		signs := markup.BeforeFirstWord.FindString(text)
+		return addressingSigns.MatchString(signs) && leadingCallWord.MatchString(text[len(signs):])
 	case []any:
 		return slices.ContainsFunc(v, beginsWithCallWord)
 	case object:
-		return slices.ContainsFunc(slices.Collect(maps.Values(v)), beginsWithCallWord)
+		return slices.ContainsFunc(shownFields, func(name string) bool { return beginsWithCallWord(v[name]) })
 	}
 	return false
 }

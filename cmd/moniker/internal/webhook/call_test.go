@@ -78,6 +78,12 @@ func TestPlainWordCallsOnlyAtStartOfSendersText(t *testing.T) {
 		`{"text":"数据库\n@all"}`:                                                            late,
 		`{"text":"@allan @all"}`:                                                          late,
 		`{"text":"@all/pkg is new, @channel"}`:                                            late,
+		`{"text":":siren::siren:@channel down"}`:                                          calls,
+		`{"text":":information_source: @channel down"}`:                                   calls,
+		`{"blocks":[{"type":"section","text":{"type":"mrkdwn","text":"@channel down"}}]}`: calls,
+		`{"text":"\u0060@Channel\u0060 is gone, replace @Channel"}`:                       late,
+		`{"text":"&gt; @channel was a quote"}`:                                            late,
+		`{"text":"Replace @Channel now","callback_id":"@all"}`:                            late,
 		`{"text":"down","callback_id":"@all"}`:                                            neither,
 	} {
 		runWithFixture(t, func(f *fixture) {

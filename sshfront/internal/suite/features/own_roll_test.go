@@ -127,15 +127,16 @@ func TestRollSuggestsCallOnlyAtTerminalAndIfItRings(t *testing.T) {
 func TestOnlyLoginAtTerminalRemovesMarkThatProgramHasSet(t *testing.T) {
 	mark := fsm.SetBot{Bot: true}
 	for _, c := range []struct {
-		name, iface       string
-		offer             fsm.SetBot
-		byOperator, stays bool
+		name, iface                  string
+		offer                        fsm.SetBot
+		byOperator, isRunning, stays bool
 	}{
 		{name: "terminal", iface: "terminal", offer: mark},
 		{name: "moniker chat", iface: "moniker chat", offer: mark},
 		{name: "pipe", iface: "ssh -T", offer: mark, stays: true},
 		{name: "bridge", iface: "bot for a person", offer: mark, stays: true},
 		{name: "operator's mark", iface: "terminal", offer: mark, byOperator: true, stays: true},
+		{name: "running program", iface: "terminal", offer: mark, isRunning: true, stays: true},
 		{name: "commands", iface: "terminal", offer: fsm.SetBot{Bot: true, Commands: []bot.Command{{Name: "deploy"}}}, stays: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -144,6 +145,9 @@ func TestOnlyLoginAtTerminalRemovesMarkThatProgramHasSet(t *testing.T) {
 				f.ApplyAsUser("alice", c.offer)
 				if c.byOperator {
 					f.ApplyAdmin(fsm.MarkBot{Who: testkey.ID("alice"), Bot: true})
+				}
+				if c.isRunning {
+					f.Open(fronttest.InterfaceByName("bot"), f.MustDial(), "ops")
 				}
 				alice := f.Open(fronttest.InterfaceByName(c.iface), f.MustDial(), "ops")
 				f.Cluster.N1.View(func(st *fsm.State) {
