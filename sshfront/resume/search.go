@@ -35,7 +35,7 @@ func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 	defer context.AfterFunc(ctx, func() { n.Close() })()
 	defer time.AfterFunc(readyTimeout, func() { n.Close() }).Stop()
 	opened := make(chan error, 1)
-	c.running.Go(func() { opened <- c.openChannel(n) }) // beside the question, which saves a round trip
+	c.running.Go(func() { opened <- c.openChannel(n) }) // in parallel with ReadyRequest, which saves a round trip
 	err = askIfReady(conn)
 	if err == nil {
 		err = <-opened

@@ -197,7 +197,7 @@ func (c *callRecorder) captureID(r rig.Result, field, value string) {
 
 // listSlashCommands returns the slash commands with their arguments, as /help shows them.
 func (c *callRecorder) listSlashCommands() listing {
-	l := listing{}
+	l := listing{"/forget": ""} // The overview leaves it out while it is off.
 	overview := runChatSession(c.t, c.n1.SSH, "alice", "/help")
 	for _, command := range regexp.MustCompile(`(?:^|\s)(/[a-z]+)`).FindAllStringSubmatch(overview.Out, -1) {
 		l[command[1]] = ""

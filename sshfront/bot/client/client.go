@@ -27,7 +27,8 @@ var ErrClosed = errors.New("the client has stopped")
 // The request was not sent.
 var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
 
-// ErrWaiting is passed to Config.Trouble, once per outage, when the client has waited a second for a node to answer.
+// ErrWaiting is passed to Config.Trouble when the client has waited a second for a node to answer. It is not passed
+// again until a node has answered.
 var ErrWaiting = errors.New("waiting for an answer")
 
 // Config specifies how a client connects. Only Nodes and Dial are required.
@@ -51,8 +52,8 @@ type Config struct {
 	// failed first login or a ban. It also never gives up searching for a node that has the messages that it missed.
 	// Persist is intended for unattended programs.
 	Persist bool
-	// Trouble is an optional callback. It is called with an error when a node is unusable, and with nil when a node
-	// is usable again. Like Nodes, it is called only by the goroutine that calls Run.
+	// Trouble is an optional callback. It is called with an error when a node is unusable or slow to answer, and with
+	// nil when a node is usable again. Like Nodes, it is called only by the goroutine that calls Run.
 	Trouble func(node string, why error)
 }
 

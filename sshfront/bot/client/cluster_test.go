@@ -68,6 +68,7 @@ func (s *sshCluster) run() {
 		}
 		s.freeze("n1", false)
 		s.freeze("n2", false)
+		s.freeze("n3", false)
 		<-time.After(s.roundTrip) // the nodes learn that the connections have ended
 	})
 }

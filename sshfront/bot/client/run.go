@@ -19,6 +19,7 @@ type reconnectLoop struct {
 
 	nick, after   string
 	lastNode      string    // the node that served the client last
+	slowNodes     []string  // the nodes that have let a short login time out since then
 	nextRound     time.Time // earliest start of the next round of connection attempts
 	admitted      bool      // the client has logged in at least once
 	errorReported bool      // the last call to Config.Trouble reported an error
@@ -33,9 +34,9 @@ var errQuit = errors.New("the program has quit")
 // after a "quit" request. It returns an *Error if the user is permanently refused. If no node accepts the first
 // login, it returns the errors of all nodes.
 func (c *Client) Run(ctx context.Context) error {
-	defer c.stop()
 	l := reconnectLoop{Client: c, ctx: ctx, nick: c.config.Nick, after: c.config.After}
 	defer l.running.Wait()
+	defer c.stop()
 	for {
 		r := l.beginRound(ctx)
 		err := l.serveRound(r)
@@ -57,20 +58,27 @@ func (l *reconnectLoop) reconnects() bool { return l.admitted || l.config.Persis
 func (l *reconnectLoop) serveRound(r *round) error {
 	for k := l.dialFirst(l.ctx, r); k != nil; {
 		c := connection{reconnectLoop: l, link: k, greeted: make(chan struct{})}
-		err := c.serve(r.loginTimeout())
+		timeout := l.loginTimeout(k.node)
+		err := c.serve(timeout)
 		if l.ctx.Err() != nil || err == errQuit || l.isPermanentError(err) {
 			return err
 		}
-		l.recordFailure(r, k.node, err)
+		if err == errNoAnswer && !c.served && timeout < helloTimeout { // the node stays in the round for a longer attempt
+			l.reportNodeStatus(k.node, err)
+			l.slowNodes = append(l.slowNodes, k.node)
+		} else {
+			l.recordFailure(r, k.node, err)
+		}
 		if c.served {
 			r.nodes = nil
+			l.slowNodes = nil
 		}
 		k = c.successor
 		if k == nil {
 			k = l.dialFirst(l.ctx, r)
 		}
 	}
-	return errors.Join(r.failed...)
+	return cmp.Or(r.refusal, errors.Join(r.failed...))
 }
 
 // stop marks the client as stopped and fails all pending calls with ErrClosed.

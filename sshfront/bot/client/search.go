@@ -20,17 +20,31 @@ const (
 
 // round is one pass over the nodes.
 type round struct {
-	nodes  []string // the nodes that have not failed yet
-	failed []error
+	nodes   []string // the nodes that have not failed yet
+	failed  []error
+	refusal error // a permanent refusal, which ends the round
 }
 
 // loginTimeout returns how long a node that has answered the dial may take for the login. A node without quorum does
-// not answer the hello, so the timeout is short while another node is left to try.
-func (r *round) loginTimeout() time.Duration {
-	if len(r.nodes) > 1 {
-		return noQuorumTimeout
+// not answer the hello, so a node's first attempt is short if there are others.
+func (l *reconnectLoop) loginTimeout(node string) time.Duration {
+	if slices.Contains(l.slowNodes, node) || len(l.config.Nodes()) == 1 {
+		return helloTimeout
 	}
-	return helloTimeout
+	return noQuorumTimeout
+}
+
+// withSlowNodesLast returns the nodes in the order in which they are dialled.
+func (l *reconnectLoop) withSlowNodesLast(nodes []string) []string {
+	var quick, slow []string
+	for _, node := range nodes {
+		if slices.Contains(l.slowNodes, node) {
+			slow = append(slow, node)
+		} else {
+			quick = append(quick, node)
+		}
+	}
+	return append(quick, slow...)
 }
 
 // beginRound waits until the next round is due, and returns it. The round has no nodes if ctx ends first.
@@ -68,13 +82,17 @@ func (l *reconnectLoop) dialFirst(ctx context.Context, r *round) *link {
 	}
 	waiting := func(silent []string) { l.reportNodeStatus(silent[0], ErrWaiting) }
 	failed := func(node string, err error) (again bool) {
-		l.recordFailure(r, node, err)
+		if l.isPermanentError(err) {
+			*r = round{refusal: err}
+		} else {
+			l.recordFailure(r, node, err)
+		}
 		if len(r.nodes) == 0 {
 			cancel()
 		}
 		return l.reconnects()
 	}
-	k, _ := reconnect.Persist(ctx, slices.Clone(r.nodes), dial, waiting, failed) // the round has the errors
+	k, _ := reconnect.Persist(ctx, l.withSlowNodesLast(r.nodes), dial, waiting, failed) // the round has the errors
 	return k
 }
 

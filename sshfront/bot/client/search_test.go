@@ -3,7 +3,9 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,14 +40,14 @@ func TestSlowLoginIsNotRepeatedOnOtherNodes(t *testing.T) {
 	})
 }
 
-func TestOnlyLastNodeMayTakeLongForLogin(t *testing.T) {
+func TestNodeMayTakeLongForLoginOnlyAtSecondAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSSHCluster(t, 0)
 		s.delay.Store(int64(2 * noQuorumTimeout))
 		s.run()
 		s.timeRequest("sync")
-		s.assertLog("n1 hello, n2 hello, n2 sync")
-		s.assertReports("n1: waiting for an answer, n1: does not answer, n2: <nil>")
+		s.assertLog("n1 hello, n2 hello, n1 hello, n1 sync")
+		s.assertReports("n1: waiting for an answer, n1: does not answer, n2: does not answer, n1: <nil>")
 	})
 }
 
@@ -157,4 +159,54 @@ func TestWaitIsReportedOncePerOutage(t *testing.T) {
 			t.Errorf("the reports are %s", got)
 		}
 	})
+}
+
+func TestSlowLoginSucceedsWhileOneNodeIsDark(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSSHCluster(t, 0)
+		s.config.Nodes = func() []string { return []string{"n1", "n2", "n3"} }
+		s.freeze("n3", true)
+		s.delay.Store(int64(4 * time.Second))
+		s.run()
+		if took := s.timeRequest("sync"); took > helloTimeout {
+			t.Errorf("the first request took %s", took)
+		}
+	})
+}
+
+// muteChannel is the connection to a node without quorum, which does not answer the hello.
+type muteChannel struct{ *subsystemChannel }
+
+func (muteChannel) Write(p []byte) (int, error) { return len(p), nil }
+
+func TestSuccessorWithoutQuorumIsLeftSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSSHCluster(t, 0)
+		s.config.Nodes = func() []string { return []string{"n1", "n2", "n3"} }
+		var dials atomic.Int32
+		s.config.Dial = func(ctx context.Context, node string) (io.ReadWriteCloser, error) {
+			conn, err := s.dial(ctx, node)
+			if err == nil && dials.Add(1) == 2 {
+				return muteChannel{conn.(*subsystemChannel)}, nil
+			}
+			return conn, err
+		}
+		s.run()
+		s.timeRequest("sync")
+		s.freeze("n1", true)
+		if took := s.timeRequest("say"); took > 2*noQuorumTimeout {
+			t.Errorf("the post took %s", took)
+		}
+	})
+}
+
+func TestPermanentRefusalFromDialEndsRun(t *testing.T) {
+	refusal := &Error{Code: "banned"}
+	err := New(Config{
+		Nodes: func() []string { return []string{"n1", "n2"} },
+		Dial:  func(context.Context, string) (io.ReadWriteCloser, error) { return nil, refusal },
+	}).Run(t.Context())
+	if err != error(refusal) {
+		t.Errorf("Run has returned %v", err)
+	}
 }

@@ -54,7 +54,7 @@ type Dialer struct {
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{user: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
-		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}, firstLogins: map[string]login{}}}
+		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
 	d.first = newFirstLogin()
 	d.routes = &routes{options: n.options, found: map[target]*host{}}
 	d.addresses = dnscache.New(net.DefaultResolver)
@@ -73,7 +73,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 // logs in to the same account.
 func (d *Dialer) Settle(name string) {
 	d.prompter.warnAboutSkippedNodes()
-	d.keys.settle(name)
+	d.prompter.firstLoginDone.Store(true)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.preferred = name
@@ -159,7 +159,7 @@ func (d *Dialer) connect(ctx context.Context, h *host, offer *keyOffer) (*ssh.Cl
 
 // prepareSocket is the net.Dialer.Control function for connections to the host.
 func (h *host) prepareSocket(network, address string, raw syscall.RawConn) error {
-	if h.referrer != nil {
+	if h.referrer != nil && !h.hasOwnRoute {
 		if err := h.referrer.checkDialAddress(address); err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingC
 	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
 	if offer == nil {
 		var done func()
-		offer, done, err = d.keys.newKeyOffer(h)
+		offer, done, err = d.keys.newKeyOffer(d.verifier.hosts[0]) // so that the user is the same whichever node answers first
 		defer done()
 		defer context.AfterFunc(ctx, done)() // an agent may be waiting for the user's consent
 	}
@@ -197,17 +197,17 @@ func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingC
 // handshake verifies the host and authenticates the user.
 func (d *Dialer) handshake(ctx context.Context, h *host, offer *keyOffer, r pendingConn) (client *ssh.Client, _ error) {
 	nc := r.conn
-	turn := d.newSigningTurn()
-	defer func() { turn.end(client) }()
+	progress := &handshakeProgress{dialer: d}
+	defer func() { progress.end(client) }()
 	extendDeadline := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
 	// the client's deadline is lifted while the user answers a prompt; the node still enforces its own timeout
 	clearDeadline := func() { _ = nc.SetDeadline(time.Time{}) }
 	_ = nc.SetDeadline(time.Now().Add(r.timeout))
 	var hostKeyErr, signErr error
-	offer.aroundSign = func(sign func() error) error {
+	offer.aroundSign = func(signer ssh.Signer, sign func() error) error {
 		clearDeadline()
 		defer extendDeadline()
-		signErr = turn.sign(ctx, sign)
+		signErr = progress.sign(ctx, signer, sign)
 		return signErr
 	}
 	var acceptedKey ssh.PublicKey // nil until the host key is accepted
@@ -222,7 +222,7 @@ func (d *Dialer) handshake(ctx context.Context, h *host, offer *keyOffer, r pend
 				return errHostKey
 			}
 			r.onHostKey()
-			turn.recordHostKey()
+			progress.recordHostKey()
 			clearDeadline()
 			defer extendDeadline()
 			hostKeyErr = d.verifier.verify(h, r.remote, key)

@@ -223,7 +223,7 @@ func TestRefusalWithoutKeySaysHowToCreateOne(t *testing.T) {
 }
 
 func TestAlreadyUsedKeysAreOfferedLast(t *testing.T) {
-	o := &keyOffer{aroundSign: func(sign func() error) error { return sign() }}
+	o := &keyOffer{aroundSign: func(_ ssh.Signer, sign func() error) error { return sign() }}
 	for _, name := range []string{"a", "b", "c"} {
 		o.keys = append(o.keys, identity{public: testPublicKey(name), signer: rig.Key(name)})
 	}

@@ -16,7 +16,7 @@ import (
 // firstLogin lets the dials of the first login run side by side, and still ask the user once. The answers about a host
 // key and a passphrase are remembered. An agent's and a proxy's questions are not, so the dials take turns at those.
 type firstLogin struct {
-	answering atomic.Int64 // the number of handshakes that have received a host key, and have not failed
+	answering atomic.Int64 // the number of open connections whose node has presented its host key
 	terminal  turn         // held by the dial whose proxy may prompt
 	signing   turn         // held by the dial that signs
 	signErr   error        // why a signature has failed; guarded by signing
@@ -24,7 +24,7 @@ type firstLogin struct {
 
 func newFirstLogin() *firstLogin { return &firstLogin{terminal: make(turn, 1), signing: make(turn, 1)} }
 
-// turn is held by the dial that has sent to it.
+// turn is a lock for which a dial waits only until its context ends.
 type turn chan struct{}
 
 func (t turn) take(ctx context.Context) error {
@@ -34,6 +34,12 @@ func (t turn) take(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func (t turn) takeWithin(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return t.take(ctx) == nil
 }
 
 // passOn releases a turn after a dial, whose client is nil if it has failed. A successful dial keeps the turn for a
@@ -59,7 +65,7 @@ func (d *Dialer) dialFirst(ctx context.Context, name string) (*ssh.Client, error
 	case err == nil, ctx.Err() != nil:
 	case errors.As(err, new(*resume.RefusedError)):
 		d.prompter.recordSkippedNode(&resume.NodeError{Node: name, Err: err})
-	case d.prompter.answers.Load() != answers: // a node does not wait while the user checks a fingerprint by phone
+	case d.prompter.answers.Load() != answers: // the node may have timed out while the user was answering
 		return d.dialFirst(ctx, name)
 	}
 	return client, err
@@ -72,52 +78,53 @@ func (d *Dialer) Waiting(names []string) {
 	}
 }
 
-// signingTurn is the part that one handshake plays in the first login.
-type signingTurn struct {
+// handshakeProgress records how far one handshake has come, for the dials that run beside it.
+type handshakeProgress struct {
 	dialer     *Dialer
-	first      *firstLogin // nil after the first login
 	hasHostKey bool
-	holdsTurn  bool
+	holdsTurn  bool // the turn to sign
 }
 
-func (d *Dialer) newSigningTurn() *signingTurn {
-	if d.prompter.firstLoginDone.Load() {
-		return &signingTurn{}
-	}
-	return &signingTurn{dialer: d, first: d.first}
-}
-
-func (s *signingTurn) recordHostKey() {
-	if s.first != nil && !s.hasHostKey {
-		s.hasHostKey = true
-		s.first.answering.Add(1)
+func (p *handshakeProgress) recordHostKey() {
+	if !p.hasHostKey {
+		p.hasHostKey = true
+		p.dialer.first.answering.Add(1)
 	}
 }
 
-// sign calls sign when no other handshake of the first login signs. After one refusal of the user or the agent, it
-// does not ask again.
-func (s *signingTurn) sign(ctx context.Context, sign func() error) error {
-	if s.first == nil {
-		return sign()
-	}
-	if !s.holdsTurn {
-		if err := s.first.signing.take(ctx); err != nil {
+// sign calls sign when no other handshake is signing, because a signature may ask the user. An agent may also ask after
+// the first login. During the first login, one refusal of the user or the agent counts for all nodes.
+func (p *handshakeProgress) sign(ctx context.Context, signer ssh.Signer, sign func() error) error {
+	first := p.dialer.first
+	settled := p.dialer.prompter.firstLoginDone.Load()
+	if _, inFile := signer.(*keyFile); !p.holdsTurn && !(inFile && settled) {
+		if err := first.signing.take(ctx); err != nil {
 			return err
 		}
-		s.holdsTurn = true
+		p.holdsTurn = true
 	}
-	if s.first.signErr == nil {
-		s.first.signErr = sign()
+	if settled {
+		return sign()
 	}
-	return s.first.signErr
+	if first.signErr == nil {
+		first.signErr = sign()
+	}
+	return first.signErr
 }
 
-// end is called after the handshake. The client is nil if it has failed.
-func (s *signingTurn) end(client *ssh.Client) {
-	if s.hasHostKey && client == nil {
-		s.first.answering.Add(-1)
+// end is called after the handshake. The client is nil if the handshake has failed.
+func (p *handshakeProgress) end(client *ssh.Client) {
+	d := p.dialer
+	if p.holdsTurn {
+		d.passOn(d.first.signing, client)
 	}
-	if s.holdsTurn {
-		s.dialer.passOn(s.first.signing, client)
+	switch {
+	case client != nil:
+		d.running.Go(func() {
+			_ = client.Wait()
+			d.first.answering.Add(-1)
+		})
+	case p.hasHostKey:
+		d.first.answering.Add(-1)
 	}
 }

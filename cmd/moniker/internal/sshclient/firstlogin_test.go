@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
@@ -72,18 +74,37 @@ func TestAgentThatHasDeclinedIsNotAskedForOtherNodes(t *testing.T) {
 	}
 }
 
-func TestReconnectContinuesLoginAtSettledNode(t *testing.T) {
-	a, b := fakeNode{key: "host"}.start(t), fakeNode{key: "host"}.start(t)
-	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), "n1,n2", acceptNew, "HostName 127.0.0.1",
-		"Host n1", "Port "+a.port, "Host n2", "Port "+b.port, "User bob")
-	_, err := dialAndClose(t, d, "n2", b)
-	must(t, err)
-	_, err = dialAndClose(t, d, "n1", a) // it has lost the race
-	must(t, err)
+func TestUserIsThatOfFirstNodeWhicheverAnswers(t *testing.T) {
+	n, dir := fakeNode{key: "host"}.start(t), t.TempDir()
+	d := newTestDialer(t, &fakePrompter{}, dir, "n1,n2", acceptNew, "HostName 127.0.0.1", "Host n2", "Port "+n.port,
+		"Host n1", "User bob", "IdentityFile "+writeFile(t, dir, "b", privateKeyPEM(t, "b", "")))
+	login, err := dialAndClose(t, d, "n2", n)
 	d.Settle("n2")
-	if login, err := dialAndClose(t, d, "n1", a); login != "bob with no key" || strings.Join(d.Names(), ",") != "n2,n1" {
+	if login != "bob with b" || strings.Join(d.Names(), ",") != "n2,n1" {
 		t.Errorf("%q, %v, and the nodes are %q", login, err, d.Names())
 	}
+}
+
+func TestAgentSignsForOneNodeAtATimeAfterFirstLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &Dialer{prompter: &prompter{}, first: newFirstLogin()}
+		d.prompter.firstLoginDone.Store(true)
+		var signed []string
+		for _, c := range []struct {
+			name   string
+			signer ssh.Signer
+		}{{"agent", rig.Key("a")}, {"agent again", rig.Key("a")}, {"file", &keyFile{}}} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			_ = (&handshakeProgress{dialer: d}).sign(ctx, c.signer, func() error {
+				signed = append(signed, c.name)
+				return nil
+			})
+			cancel()
+		}
+		if got := strings.Join(signed, ", "); got != "agent, file" {
+			t.Errorf("signed: %s", got)
+		}
+	})
 }
 
 // slowPrompter answers yes after it has called before.
@@ -122,8 +143,11 @@ func TestNodeThatHangsUpDuringQuestionIsDialledAgain(t *testing.T) {
 }
 
 func TestUserIsToldWhichNodeHasNotAnswered(t *testing.T) {
-	u := &fakePrompter{}
-	newTestDialer(t, u, t.TempDir(), "chat1,chat2").Waiting([]string{"chat1", "chat2"})
+	u, notReady := &fakePrompter{}, fakeNode{key: "host"}.start(t)
+	d := newTestDialer(t, u, t.TempDir(), notReady.address+",chat1,chat2", acceptNew)
+	_, err := dialAndClose(t, d, notReady.address, notReady)
+	must(t, err)
+	d.Waiting([]string{"chat1", "chat2"})
 	if got := strings.Join(u.warnings, "\n"); got != "chat1 has not answered yet." {
 		t.Errorf("warned %q", got)
 	}

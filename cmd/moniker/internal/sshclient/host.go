@@ -38,6 +38,7 @@ type host struct {
 	globalFiles []string // the system-wide known_hosts files
 
 	ignoredConfig string         // the path of the user's ssh_config if it is ignored because OpenSSH is not installed
+	hasOwnRoute   bool           // the host was learned, and ssh_config gives it a HostName or a proxy
 	referrer      *referringNode // the node that reported this host's address; nil for a host given on the command line
 }
 

@@ -28,10 +28,9 @@ type keyring struct {
 	onlyExplicit bool   // offer only that key and its certificates
 	prompter     *prompter
 
-	mu          sync.Mutex
-	files       map[string]*keyFile // cached by path, so that each passphrase is requested only once
-	firstLogins map[string]login    // the logins before Dialer.Settle, by node
-	lastLogin   login
+	mu        sync.Mutex
+	files     map[string]*keyFile // cached by path, so that each passphrase is requested only once
+	lastLogin login
 }
 
 // identity is a key or a certificate that may be offered.
@@ -202,15 +201,12 @@ func (k *keyring) checkExplicitKey(h *host) error {
 	}
 }
 
-// newKeyOffer returns the keys to offer when logging in to h. The caller must call done after the handshake, even on
-// error. Once the first login has succeeded, every later offer reuses the user name and key of that login, regardless
-// of how h is configured. After a provisional login, the current certificates follow that key.
+// newKeyOffer returns the keys that the configuration of h offers. The caller must call done after the handshake, even
+// on error. Once the first login has succeeded, every later offer reuses the key of that login. After a provisional
+// login, the current certificates follow that key.
 func (k *keyring) newKeyOffer(h *host) (o *keyOffer, done func(), err error) {
 	last := k.settledLogin()
 	reuseLogin := last.host != nil
-	if reuseLogin {
-		h = last.host
-	}
 	o = &keyOffer{host: h}
 	if h.config.isOff("pubkeyauthentication") || (reuseLogin && last.key == nil) {
 		return o, func() {}, nil
@@ -241,7 +237,7 @@ type keyOffer struct {
 	host       *host // supplies the user name and configuration
 	keys       []identity
 	used       []identity
-	aroundSign func(sign func() error) error // runs each signature, which may prompt the user
+	aroundSign func(signer ssh.Signer, sign func() error) error // runs each signature, which may prompt the user
 }
 
 // authMethods returns the authentication methods that the configuration allows, in order of preference.
@@ -293,7 +289,7 @@ func (s trackingSigner) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // SignWithAlgorithm implements ssh.AlgorithmSigner.
 func (s trackingSigner) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (signature *ssh.Signature, _ error) {
 	s.offer.used = append(s.offer.used, s.identity)
-	err := s.offer.aroundSign(func() (err error) {
+	err := s.offer.aroundSign(s.signer, func() (err error) {
 		signature, err = sign(s.signer, r, data, algorithm)
 		return err
 	})

@@ -51,19 +51,24 @@ func (r *referringNode) fetchNodes(conn ssh.Conn) (all []*host, ok bool) {
 	}
 	for _, address := range nodes.Addresses[:min(len(nodes.Addresses), resume.MaxNodes)] {
 		if h := r.newLearnedHost(address); h != nil {
-			all = append(all, r.routes.apply(h))
+			all = append(all, h)
 		}
 	}
 	return all, true
 }
 
-// learnNodes fetches the node list and stores the nodes that were not given on the command line. It retains the
-// previous list and returns false if the request fails.
+// learnNodes fetches the node list, and stores it in the background, because ssh -G can be slow. It retains the previous
+// list and returns false if the request fails.
 func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) bool {
 	all, ok := v.fetchNodes(conn)
-	if !ok {
-		return false
+	if ok {
+		d.running.Go(func() { d.storeLearned(d.routes.apply(all)) })
 	}
+	return ok
+}
+
+// storeLearned stores the nodes that were not given on the command line.
+func (d *Dialer) storeLearned(all []*host) {
 	var learned []*host
 	for _, h := range all {
 		if !slices.ContainsFunc(slices.Concat(d.verifier.hosts, learned), h.hasSameAddress) {
@@ -74,7 +79,6 @@ func (d *Dialer) learnNodes(conn ssh.Conn, v *referringNode) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.learned = learned
-	return true
 }
 
 // resolveNames looks up the hosts in the background, so that a failover works without DNS. It leaves the names behind a

@@ -140,3 +140,27 @@ func TestLearnedNameFollowsSSHConfig(t *testing.T) {
 		t.Errorf("through its own proxy: %v", err)
 	}
 }
+
+func TestLearnedNameTakesPortAndJumpHostFromSSHConfig(t *testing.T) {
+	config := writeConfig(t, t.TempDir(), "Host tunnel shared", "HostName 127.0.0.1", "Port 2202", "Host behind", "ProxyJump gw-%h")
+	for list, want := range map[string]string{
+		"chat1":      "127.0.0.1:2202 127.0.0.1:1 127.0.0.1:2 behind:2222 plain:2222",
+		"chat1:2222": "127.0.0.1:2222 127.0.0.1:1 127.0.0.1:2 behind:2222 plain:2222",
+	} {
+		nodes, err := Resolve(list, Options{Config: config})
+		must(t, err)
+		var learned []*host
+		for _, address := range []string{"tunnel:2222", "shared:1", "shared:2", "behind:2222", "plain:2222"} {
+			learned = append(learned, (&referringNode{host: nodes.hosts[0]}).newLearnedHost(address))
+		}
+		routed := (&routes{options: nodes.options, found: map[target]*host{}}).apply(learned)
+		var got []string
+		for _, h := range routed {
+			got = append(got, h.address())
+		}
+		jump := routed[3].jumpArgs(routed[3].config.get("proxyjump"), true)
+		if strings.Join(got, " ") != want || jump[len(jump)-1] != "gw-behind" {
+			t.Errorf("%s: learned %q, and jumps with %q", list, got, jump)
+		}
+	}
+}

@@ -61,6 +61,7 @@ func (k *hostKeyVerifier) learnAnnouncedKeys(reached *host, conn ssh.Conn, v *re
 		return
 	}
 	nodes, _ := v.fetchNodes(conn)
+	nodes = v.routes.apply(nodes)
 	hosts := slices.Concat(k.hosts, nodes)
 	shouldRecord := func(h *host, key ssh.PublicKey) bool {
 		return h.shouldRecordNextKey(v.key, key, h == reached || slices.ContainsFunc(nodes, h.hasSameAddress))

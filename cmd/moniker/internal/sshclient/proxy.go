@@ -66,16 +66,15 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *k
 	if d.terminalForProxy() == nil {
 		return d.runProxy(ctx, h, o, offer, detached)
 	}
-	patient, cancel := context.WithTimeout(ctx, reconnect.Patience)
-	defer cancel()
-	if d.first.terminal.take(patient) != nil {
-		if ctx.Err() == nil && d.first.answering.Load() == 0 && !d.proxyHidesInput() {
+	for wasTried := false; !d.first.terminal.takeWithin(ctx, reconnect.Patience); {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if !wasTried && d.first.answering.Load() == 0 && !d.proxyHidesInput() {
+			wasTried = true
 			if client, err := d.runProxy(ctx, h, o, offer, trial); err != errTrialFailed {
 				return client, err
 			}
-		}
-		if err := d.first.terminal.take(ctx); err != nil {
-			return nil, err
 		}
 	}
 	defer func() { d.passOn(d.first.terminal, client) }()

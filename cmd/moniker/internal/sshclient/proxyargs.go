@@ -60,9 +60,11 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 	if !canPrompt {
 		args = append(args, "-o", "BatchMode=yes") // ssh would otherwise try empty passwords
 	}
-	// substitute only the host from the command line; a name reported by a node is untrusted, and ssh passes the hops
-	// to a shell
-	last := h.configuredHost().expandProxyTokens(hops, "")
+	owner := h.configuredHost() // the host to which ssh_config gives these hops
+	if h.hasOwnRoute {
+		owner = h // its name matches safeHostName, which matters because ssh passes the hops to a shell
+	}
+	last := owner.expandProxyTokens(hops, owner.name)
 	if i := strings.LastIndexByte(last, ','); i >= 0 {
 		args = append(args, "-J", last[:i])
 		last = last[i+1:]

@@ -54,16 +54,11 @@ func (l login) sharesPrincipal(id identity) bool {
 	})
 }
 
-// settle makes the login at the named node the one that reconnects must continue.
-func (k *keyring) settle(name string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.lastLogin = k.firstLogins[name]
-	k.prompter.firstLoginDone.Store(true)
-}
-
 // settledLogin returns the login that a reconnect must continue. It is zero during the first login.
 func (k *keyring) settledLogin() login {
+	if !k.prompter.firstLoginDone.Load() {
+		return login{}
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.lastLogin
@@ -73,11 +68,7 @@ func (k *keyring) settledLogin() login {
 func (k *keyring) recordLogin(next login) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.prompter.firstLoginDone.Load() {
-		k.firstLogins[next.host.label] = next
-		return true
-	}
-	if last := k.lastLogin; last.host != nil {
+	if last := k.lastLogin; k.prompter.firstLoginDone.Load() && last.host != nil {
 		if !last.allows(next) {
 			return false
 		}
