@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"moniker/fsm/id"
 	"moniker/fsm/people"
 	"moniker/sshfront/lang"
 )
@@ -88,6 +89,16 @@ func (k *idempotencyKeys) next(text string) (key string, err error) {
 		return "", ErrIdempotencyKeyReused
 	}
 	return "", nil
+}
+
+// findFirst returns the first message that was sent with these keys, or zero if the cluster does not remember it.
+func (k *idempotencyKeys) findFirst(remembered []people.Line) id.Event {
+	for _, l := range remembered {
+		if rest, ours := strings.CutPrefix(l.ID, k.prefix); ours && len(rest) > chainLen && rest[chainLen:] == "1" {
+			return l.At
+		}
+	}
+	return id.Event{}
 }
 
 func digest(texts ...string) string {

@@ -60,6 +60,7 @@ func TestCallWordDoesNotCallByChance(t *testing.T) {
 			{"\n@all look", piped}, {" @all look", piped}, {"\u3000@所有人 挂了", piped},
 			{"(@all)", program}, {"  @room = 1", program}, {"🔥 @all look", program}, {"**@all** look", program}, {"【@所有人】挂了", program},
 			{":fire: @all look", program}, {":siren::siren: @all look", program}, {"ℹ️ @all look", program},
+			{":火: @all look", program}, {"1️⃣ @all look", program},
 			{"look, @all!", person}, {"@here @all", person}, {"x\n@room = 1", person}, {"@allan @all", person}, {"1 @all", person},
 			{"> db is down\n@all", person}, {"db2@所有人", person}, {">90% fail @all", person}, {"全是502@all 快来", person},
 			{"挂了 @所有人", person}, {"@bob@all look", person}, {"db down--@all", person},
@@ -167,23 +168,26 @@ func TestPipedTextCallsWithFlagAndShowsAnswer(t *testing.T) {
 
 func TestSendWithCallFailsUnlessItHasCalled(t *testing.T) {
 	for _, keeps := range []string{"all", "nothing"} {
-		fronttest.WithFixture(t, func(f *fronttest.Fixture) {
-			server := fronttest.StartServer(f.T, f.Cluster.N1, nil)
-			want := func(status int, command, text string) {
-				exit, _, note := server.ExecWithInput("bob", command, text)
-				f.AssertEqual(fmt.Sprintf("with /keep %s, the status of %s < %q, which says %q,", keeps, command, text, note), exit, status)
-			}
-			if keeps == "nothing" {
-				f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
-			}
-			want(1, "send --call ops", "")
-			want(0, "send --call --id first ops", "db2 is down")
-			for range 2 { // the second command skips the message
-				want(1, "send --call --id soon ops", "db3 too")
-			}
-			if keeps == "all" {
+		t.Run(keeps, func(t *testing.T) {
+			fronttest.WithFixture(t, func(f *fronttest.Fixture) {
+				server := fronttest.StartServer(f.T, f.Cluster.N1, nil)
+				want := func(status int, command, text string) {
+					exit, _, note := server.ExecWithInput("bob", command, text)
+					f.AssertEqual(fmt.Sprintf("with /keep %s, the status of %s < %q, which says %q,", keeps, command, text, note), exit, status)
+				}
+				if keeps == "nothing" {
+					f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
+				}
+				want(1, "send --call ops", "")
 				want(0, "send --call --id first ops", "db2 is down")
-			}
+				for range 2 { // the second command skips the message
+					want(1, "send --call --id soon ops", "db3 too")
+				}
+				if keeps == "all" {
+					want(0, "send ops", "db2 is down no more")
+					want(0, "send --call --id first ops", "db2 is down")
+				}
+			})
 		})
 	}
 }

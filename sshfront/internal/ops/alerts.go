@@ -208,8 +208,8 @@ func (a Actor) findPosted(text string, before room.Room) history.Message {
 	return history.Message{Here: after.Alerted != before.Alerted, Call: after.Called != before.Called}
 }
 
-// HasCalled reports whether the actor's last message with this text is a call. before holds the properties that the
-// room had before the post.
+// HasCalled reports whether the actor's last message that contains this text is a call. before holds the properties
+// that the room had before the post.
 func (a Actor) HasCalled(text string, before room.Room) bool { return a.findPosted(text, before).Call }
 
 func (a Actor) explainRefusedCall() string {

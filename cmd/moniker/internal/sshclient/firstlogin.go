@@ -16,10 +16,11 @@ import (
 // firstLogin lets the dials of the first login run side by side, and still ask the user once. The answers about a host
 // key and a passphrase are remembered. An agent's and a proxy's questions are not, so the dials take turns at those.
 type firstLogin struct {
-	answering atomic.Int64 // the number of open connections whose node has presented its host key
-	terminal  turn         // held by the dial whose proxy may prompt
-	signing   turn         // held by the dial that signs
-	signErr   error        // why a signature has failed; guarded by signing
+	answering atomic.Int64           // the number of open connections whose node has presented its host key
+	awaited   atomic.Pointer[string] // the first node that had not answered after a second
+	terminal  turn                   // held by the dial whose proxy may prompt
+	signing   turn                   // held by the dial that signs
+	signErr   error                  // why a signature has failed; guarded by signing
 }
 
 func newFirstLogin() *firstLogin { return &firstLogin{terminal: make(turn, 1), signing: make(turn, 1)} }
@@ -71,11 +72,21 @@ func (d *Dialer) dialFirst(ctx context.Context, name string) (*ssh.Client, error
 	return client, err
 }
 
-// Waiting tells the user that the first login waits for these nodes, unless one of them has begun to answer.
+// Waiting tells the user that the first login waits for these nodes, unless the login is progressing.
 func (d *Dialer) Waiting(names []string) {
-	if d.first.answering.Load() == 0 && !d.proxyHidesInput() {
-		d.prompter.warn("%s has not answered yet.", names[0])
+	d.first.awaited.Store(&names[0])
+	d.reportWait()
+}
+
+func (d *Dialer) reportWait() {
+	if name := d.first.awaited.Load(); name != nil && !d.isLoginProgressing() {
+		d.prompter.warn("%s has not answered yet.", *name)
 	}
+}
+
+// isLoginProgressing reports whether a node has begun to answer, or the user is typing a proxy's password.
+func (d *Dialer) isLoginProgressing() bool {
+	return d.first.answering.Load() > 0 || d.proxyHidesInput()
 }
 
 // handshakeProgress records how far one handshake has come, for the dials that run beside it.

@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	proxyTimeout            = 15 * time.Second // time allowed for a proxy to reach a node
-	interactiveProxyTimeout = time.Minute      // time allowed for a proxy that may prompt the user
-	maxStderrLines          = 5                // max lines of a proxy's standard error to include in an error
+	proxyTimeout            = 15 * time.Second       // time allowed for a proxy to reach a node
+	interactiveProxyTimeout = time.Minute            // time allowed for a proxy that may prompt the user
+	promptPollInterval      = 100 * time.Millisecond // how often a waiting proxy looks whether another asks for a password
+	maxStderrLines          = 5                      // max lines of a proxy's standard error to include in an error
 )
 
 // Terminal is an optional interface of a Prompter. It lets a proxy command prompt on the user's terminal during the
@@ -60,18 +61,23 @@ const (
 
 var errTrialFailed = errors.New("the proxy has not reached its node without the terminal")
 
-// dialProxy logs in to a host through its proxy. One proxy at a time has the terminal. If that proxy is not asking for a
-// password, its node may be off, so this one is tried without the terminal meanwhile.
+// dialProxy logs in to a host through its proxy. One proxy at a time has the terminal. Whenever that proxy has gone a
+// second without asking for a password, its node may be off, so this one is tried once without the terminal. It is not
+// tried more often, because a bastion counts failed logins.
 func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer) (client *ssh.Client, err error) {
 	if d.terminalForProxy() == nil {
 		return d.runProxy(ctx, h, o, offer, detached)
 	}
-	for wasTried := false; !d.first.terminal.takeWithin(ctx, reconnect.Patience); {
-		if ctx.Err() != nil {
+	quietSince, wasTried := time.Now(), false
+	for !d.first.terminal.takeWithin(ctx, promptPollInterval) {
+		switch {
+		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		}
-		if !wasTried && d.first.answering.Load() == 0 && !d.proxyHidesInput() {
+		case d.isLoginProgressing():
+			quietSince, wasTried = time.Now(), false
+		case !wasTried && time.Since(quietSince) >= reconnect.Patience:
 			wasTried = true
+			d.reportWait()
 			if client, err := d.runProxy(ctx, h, o, offer, trial); err != errTrialFailed {
 				return client, err
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,16 +26,20 @@ type fakeTerminal struct {
 	fakePrompter
 	screen          bytes.Buffer
 	pendingRestores int
-	hidesInput      bool
+	onShare         func()    // may be nil
+	typedUntil      time.Time // when the user has typed a proxy's password
 }
 
-func (f *fakeTerminal) HidesInput() bool { return f.hidesInput }
+func (f *fakeTerminal) HidesInput() bool { return time.Now().Before(f.typedUntil) }
 
 func (f *fakeTerminal) ShareWithProxy() (io.Writer, func() bool) {
 	f.pendingRestores++
+	if f.onShare != nil {
+		f.onShare()
+	}
 	return &f.screen, func() bool {
 		f.pendingRestores--
-		return false
+		return f.HidesInput()
 	}
 }
 
@@ -186,30 +191,30 @@ func TestGeneratedSSHConfigAllowsTimeForProxyPrompts(t *testing.T) {
 	}
 }
 
-// The proxy of the first node has the terminal, and never reaches its node.
-func TestSecondProxyRunsBesideFirstUnlessPasswordIsTyped(t *testing.T) {
-	long.SkipIfShort(t, "it waits a second for the first proxy")
+// The proxy of the first node has the terminal, asks for a password, and never reaches its node.
+func TestSecondProxyRunsBesideFirstAfterPassword(t *testing.T) {
+	long.SkipIfShort(t, "it waits for the first proxy")
 	t.Parallel()
-	for _, typing := range []bool{false, true} {
-		t.Run(fmt.Sprint(typing), func(t *testing.T) {
-			t.Parallel()
-			n, u := fakeNode{key: "host"}.start(t), &fakeTerminal{hidesInput: typing}
-			d := newTestDialer(t, u, t.TempDir(), "one,two", acceptNew, relayProxyCommand(t, n))
-			must(t, d.first.terminal.take(t.Context()))
-			limit := time.Minute
-			if typing {
-				limit = reconnect.Patience + reconnect.Stagger
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			defer cancel()
-			conn, err := d.Dial(ctx, "two")
-			if err == nil {
-				conn.Close()
-			}
-			d.Wait()
-			if (err != nil) != typing {
-				t.Errorf("the second node: %v", err)
-			}
-		})
+	n, u := fakeNode{key: "host"}.start(t), &fakeTerminal{}
+	d := newTestDialer(t, u, t.TempDir(), "one,two", acceptNew, relayProxyCommand(t, n))
+	must(t, d.first.terminal.take(t.Context()))
+	u.typedUntil = time.Now().Add(reconnect.Patience + reconnect.Stagger)
+	d.Waiting([]string{"one", "two"})
+	if u.warnings != nil {
+		t.Errorf("warned %q during the prompt", u.warnings)
+	}
+	_, err := dialAndClose(t, d, "two", n)
+	if err != nil || u.HidesInput() || !slices.Equal(u.warnings, []string{"one has not answered yet."}) {
+		t.Errorf("%v, during the prompt (%t), with the warnings %q", err, u.HidesInput(), u.warnings)
+	}
+}
+
+func TestPasswordOfProxyThatHasLostIsDiscarded(t *testing.T) {
+	u := &fakeTerminal{typedUntil: time.Now().Add(time.Hour)}
+	d := newTestDialer(t, u, t.TempDir(), "chat", "ProxyCommand sleep 100")
+	ctx, cancel := context.WithCancel(t.Context())
+	u.onShare = cancel
+	if _, err := d.Dial(ctx, "chat"); err == nil || len(u.asked) != 1 || !strings.Contains(u.asked[0], "Press Enter") {
+		t.Errorf("%v, after the questions %q", err, u.asked)
 	}
 }

@@ -16,15 +16,15 @@ var (
 	roomWord = regexp.MustCompile(`(?i)^(?:[^/]*[^\w/])?_*@(here|channel|everyone|all)` + endOfWord)
 	// leadingCallWord matches a call word at the start of a text, without its @.
 	leadingCallWord = regexp.MustCompile(`(?i)^(?:channel|everyone|all)` + endOfWord)
-	// addressingSigns matches signs that end in the @ of a mention, and not of code, a quotation or an escape.
-	addressingSigns = regexp.MustCompile("^(?:[^`>]*[^`>+\\\\])?@$")
+	// incidentalSigns matches the signs before a word that make it code, a quotation or an escape.
+	incidentalSigns = regexp.MustCompile("`|^ *> |[+\\\\]@$")
 
-	// shownFields are the fields that hold a sender's whole texts, or lead to them. Rich text is split into runs.
-	shownFields = []string{"text", "pretext", "title", "fallback", "value", "attachments", "blocks", "fields"}
+	// hiddenFields are the fields whose strings are no text for readers.
+	hiddenFields = []string{"channel", "callback_id", "block_id", "action_id", "username"}
 )
 
 // lateWordWarning explains content.hasLateCallWord to the sender and the operator.
-const lateWordWarning = "A post has called nobody, because a letter or digit stands before its @channel, @everyone or @all. " +
+const lateWordWarning = "A post has called nobody, because its @channel, @everyone or @all follows a letter or digit, or is quoted. " +
 	"To call, put that word first, or write <!channel>."
 
 // alerts says how a post addresses its whole room.
@@ -70,11 +70,15 @@ func beginsWithCallWord(v any) bool {
 	case string:
 		text := renderMrkdwn(v)
 		signs := markup.BeforeFirstWord.FindString(text)
-		return addressingSigns.MatchString(signs) && leadingCallWord.MatchString(text[len(signs):])
+		return strings.HasSuffix(signs, "@") && !incidentalSigns.MatchString(signs) && leadingCallWord.MatchString(text[len(signs):])
 	case []any:
 		return slices.ContainsFunc(v, beginsWithCallWord)
 	case object:
-		return slices.ContainsFunc(shownFields, func(name string) bool { return beginsWithCallWord(v[name]) })
+		for name, value := range v {
+			if !slices.Contains(hiddenFields, name) && beginsWithCallWord(value) {
+				return true
+			}
+		}
 	}
 	return false
 }
