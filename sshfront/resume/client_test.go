@@ -270,3 +270,22 @@ func TestKeepalivesAreInfrequentUnlessInputIsPending(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeThatIsLostBeforeFirstPromptIsReported(t *testing.T) {
+	long.SkipIfShort(t, "the notice comes after a second")
+	t.Parallel()
+	dies := startScriptedNode(t, nil)
+	ctx, cancel := context.WithCancel(t.Context())
+	var screen fake.Tape
+	done := make(chan struct{})
+	defer func() { cancel(); <-done }()
+	go func() {
+		defer close(done)
+		_, _ = Run(ctx, Config{Nodes: []string{dies}, Dial: dialScriptedNode, Open: func(string) (Terminal, error) {
+			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 200, 24 }}, nil
+		}})
+	}()
+	if shown, ok := screen.Await(func(text string) bool { return strings.Contains(text, "reconnecting: "+dies) }); !ok {
+		t.Errorf("the screen has %q", shown)
+	}
+}

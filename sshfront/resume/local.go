@@ -40,6 +40,9 @@ func (c *client) startOfflineEditor(lost string, since time.Time) {
 	l := &offlineEditor{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: since, lost: lost}
 	c.local = l
 	l.explain(nil, nil)
+	if len(c.state) == 0 { // no node has drawn anything
+		l.shown = line.Live{Width: c.size.width, Height: c.size.height}
+	}
 	if err := c.state.decodeField("live", &l.shown); err != nil || l.shown.Width == 0 || c.terminal.isDumb() {
 		l.canvas = io.Discard
 	}

@@ -119,11 +119,15 @@ func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *ke
 	if err != nil {
 		return nil, lang.New("%s: %s", o.name, err)
 	}
-	conn := notifyingConn{t, func() { restore() }} // detect a changed terminal mode before stopping the proxy, because the proxy may undo the change when it exits
+	conn := notifyingConn{t, func() {
+		atPassword := restore() // before the proxy is stopped, because it may undo its change of the mode when it exits
+		t.mayBeShared.Store(canPrompt && !atPassword && limiter.hasWorked.Load())
+	}}
 	client, err := d.logIn(ctx, h, offer, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
 		t.reachedNode.Store(true)
 		stderr.mute()
 		restore()
+		limiter.hasWorked.Store(true)
 		limiter.resetBackoff()
 	}})
 	if err == nil {

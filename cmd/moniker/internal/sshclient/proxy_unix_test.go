@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -216,5 +217,30 @@ func TestPasswordOfProxyThatHasLostIsDiscarded(t *testing.T) {
 	u.onShare = cancel
 	if _, err := d.Dial(ctx, "chat"); err == nil || len(u.asked) != 1 || !strings.Contains(u.asked[0], "Press Enter") {
 		t.Errorf("%v, after the questions %q", err, u.asked)
+	}
+}
+
+// With ControlPersist, a child of the proxy that has lost can carry the connection of the one that has won.
+func TestProxyThatHasLostKeepsItsChildrenIfAnotherHasWorked(t *testing.T) {
+	dir := t.TempDir()
+	must(t, syscall.Mkfifo(dir+"/in", 0o600))
+	must(t, syscall.Mkfifo(dir+"/out", 0o600))
+	d := newTestDialer(t, &fakeTerminal{}, dir, "chat", "ProxyCommand sh -c 'cat >"+dir+"/out <"+dir+"/in 2>&- & wait'")
+	o, _ := d.hostByName("chat").proxy()
+	d.limiterOf(o).hasWorked.Store(true)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _, _ = d.Dial(ctx, "chat") })
+	out, err := os.Open(dir + "/out") // blocks until the child has opened the FIFO
+	must(t, err)
+	defer out.Close()
+	in, err := os.OpenFile(dir+"/in", os.O_WRONLY, 0)
+	must(t, err)
+	cancel()
+	running.Wait()
+	_, _ = in.WriteString("alive")
+	in.Close()
+	if got, _ := io.ReadAll(out); string(got) != "alive" {
+		t.Errorf("the child has passed on %q", got)
 	}
 }

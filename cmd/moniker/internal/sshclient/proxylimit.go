@@ -3,6 +3,7 @@ package sshclient
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -18,7 +19,8 @@ const (
 // proxyLimiter limits how often a proxy is started, because bastions ban clients that connect or fail too often. Its
 // methods are safe for concurrent use.
 type proxyLimiter struct {
-	starts *rate.Limiter
+	starts    *rate.Limiter
+	hasWorked atomic.Bool // the proxy has reached a node
 
 	mu       sync.Mutex
 	denial   error

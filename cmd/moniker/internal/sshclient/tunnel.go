@@ -23,6 +23,7 @@ const (
 type tunnel struct {
 	net.Conn
 	reachedNode atomic.Bool // set when a node has responded through the tunnel
+	mayBeShared atomic.Bool // set if another tunnel may use a connection that this proxy has opened
 	running     sync.WaitGroup
 }
 
@@ -72,14 +73,14 @@ func startTunnel(cmd *exec.Cmd) (*tunnel, error) {
 	return t, nil
 }
 
-// stop signals the proxy process to exit. If the proxy never reached a node, stop also signals the proxy's
-// descendants, because they may be hung or waiting at a prompt. Otherwise the descendants are left to exit when their
-// input closes, which preserves any ControlPersist connection.
+// stop signals the proxy process to exit. If the proxy never carried a connection to a node, stop also signals the
+// proxy's descendants, because they may be hung or waiting at a prompt. Otherwise the descendants are left to exit when
+// their input closes, which preserves any ControlPersist connection.
 func (t *tunnel) stop(p *os.Process, exited <-chan struct{}) {
 	select {
 	case <-exited:
 	default:
-		if t.reachedNode.Load() {
+		if t.reachedNode.Load() || t.mayBeShared.Load() {
 			terminate(p)
 		} else {
 			terminateTree(p.Pid)
