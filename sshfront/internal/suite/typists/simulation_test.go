@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -66,6 +67,7 @@ type simulation struct {
 	mu    sync.Mutex // guards links and each node's server field
 	nodes map[string]*simNode
 	links map[*actor]simConn
+	open  map[*actor][]simConn // the connections that each user has not closed, oldest first
 }
 
 type simNode struct {
@@ -94,7 +96,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	d := &simulation{
 		audienceChecker: audienceChecker{t: t, seed: seed, start: time.Now(), marks: map[string]*textMark{}, ownerships: map[string][]nickOwnership{}},
 		rand:            rand.New(rand.NewPCG(seed, 0)), cluster: w, clock: time.Now(),
-		sessions: map[*actor]id.Session{}, links: map[*actor]simConn{},
+		sessions: map[*actor]id.Session{}, links: map[*actor]simConn{}, open: map[*actor][]simConn{},
 		nodes: map[string]*simNode{"n1": {Node: w.N1}, "n2": {Node: w.N2}, "n3": {Node: n3}},
 	}
 	t.Cleanup(d.running.Wait)
@@ -313,11 +315,34 @@ func (d *simulation) dial(a *actor, name, node string) (*ssh.Client, error) {
 		return nil, err
 	}
 	context.AfterFunc(d.t.Context(), func() { conn.Close() })
+	own := simConn{node, conn.(*fake.Conn), time.Now()}
 	d.mu.Lock()
-	d.links[a] = simConn{node, conn.(*fake.Conn), time.Now()}
+	d.links[a] = own
+	d.open[a] = append(d.open[a], own)
 	d.mu.Unlock()
 	link := fronttest.Link{Latency: time.Millisecond, Transit: d.roundTrip}
-	return testkey.Handshake(link.Wrap(conn), testkey.Login(name, a.login))
+	return testkey.Handshake(closeHook{link.Wrap(conn), func() { d.recordClosed(a, own) }}, testkey.Login(name, a.login))
+}
+
+// closeHook is a connection that reports its Close.
+type closeHook struct {
+	net.Conn
+	onClose func()
+}
+
+func (c closeHook) Close() error {
+	c.onClose()
+	return c.Conn.Close()
+}
+
+// recordClosed makes a user's open connection the current one again, if the client has only tried another beside it.
+func (d *simulation) recordClosed(a *actor, closed simConn) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.open[a] = slices.DeleteFunc(d.open[a], func(c simConn) bool { return c == closed })
+	if current, has := d.links[a]; (!has || current == closed) && len(d.open[a]) > 0 {
+		d.links[a] = d.open[a][0]
+	}
 }
 
 // currentConn returns a user's connection. It returns the zero value between the death of the user's node and the
