@@ -335,3 +335,17 @@ func TestLinesTypedDuringOutageAreNotTreatedAsPaste(t *testing.T) {
 		o.AssertAlicePosted("#lobby", "hello")
 	})
 }
+
+// The terminal still shows the direct message above the new login, and the login shows no message of the user.
+func TestEditAfterNewLoginDoesNotPublishCorrectionOfDirectMessage(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(o fronttest.TwoNodeFixture) {
+		alice := o.H1.LogInToLobby("alice")
+		o.Press(alice, "good morning\r")
+		o.Press(o.Bob, "/join #lobby\r", "one\r", "two\r", "three\r", "four\r")
+		o.Press(alice, "/msg bob the pasword is x\r", "/quit\r")
+		alice = o.H2.LogInToLobby("alice")
+		o.Press(alice, "", "/edit the password is x\r")
+		alice.WaitForText("You may mean your message to bob")
+		o.AssertAlicePosted("#lobby", "good morning")
+	})
+}
