@@ -36,6 +36,7 @@ type Dialer struct {
 	prompter  *prompter
 	verifier  *hostKeyVerifier
 	keys      *keyring
+	loginHost func() *host // chooses at its first call
 	first     *firstLogin
 	routes    *routes
 	refused   recentRefusals
@@ -55,6 +56,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{user: p, lang: n.Lang}
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
 		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
+	d.loginHost = sync.OnceValue(func() *host { return d.keys.chooseLoginHost(n.hosts) })
 	d.first = newFirstLogin()
 	d.routes = &routes{options: n.options, found: map[target]*host{}}
 	d.addresses = dnscache.New(net.DefaultResolver)
@@ -181,7 +183,7 @@ func (d *Dialer) logIn(ctx context.Context, h *host, offer *keyOffer, r pendingC
 	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
 	if offer == nil {
 		var done func()
-		offer, done, err = d.keys.newKeyOffer(d.verifier.hosts[0]) // so that the user is the same whichever node answers first
+		offer, done, err = d.keys.newKeyOffer(d.loginHost())
 		defer done()
 		defer context.AfterFunc(ctx, done)() // an agent may be waiting for the user's consent
 	}

@@ -17,8 +17,8 @@
 //   - A key that only OpenSSH can use is skipped with a warning.
 //   - A wrong passphrase or an agent that refuses to sign is an error, because falling back to the next key would log
 //     in as a different user.
-//   - USER@, :PORT, -l and -p override -o, wherever they stand. The first node's user, keys and SetEnv apply
-//     to all nodes.
+//   - USER@, :PORT, -l and -p override -o, wherever they stand. The first node's SetEnv applies to all nodes.
+//   - The user and keys of the first node that has a key apply to all nodes.
 //   - AddressFamily, Ciphers, MACs and KexAlgorithms count only on the command line.
 //   - While a name does not resolve, its last addresses are used (package dnscache).
 //   - Lines are never removed from known_hosts.

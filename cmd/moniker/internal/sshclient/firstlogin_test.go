@@ -74,13 +74,13 @@ func TestAgentThatHasDeclinedIsNotAskedForOtherNodes(t *testing.T) {
 	}
 }
 
-func TestUserIsThatOfFirstNodeWhicheverAnswers(t *testing.T) {
+func TestUserIsThatOfFirstNodeWithKeyWhicheverAnswers(t *testing.T) {
 	n, dir := fakeNode{key: "host"}.start(t), t.TempDir()
-	d := newTestDialer(t, &fakePrompter{}, dir, "n1,n2", acceptNew, "HostName 127.0.0.1", "Host n2", "Port "+n.port,
+	d := newTestDialer(t, &fakePrompter{}, dir, "keyless,n1,n2", acceptNew, "HostName 127.0.0.1", "Host n2", "Port "+n.port,
 		"Host n1", "User bob", "IdentityFile "+writeFile(t, dir, "b", privateKeyPEM(t, "b", "")))
 	login, err := dialAndClose(t, d, "n2", n)
 	d.Settle("n2")
-	if login != "bob with b" || strings.Join(d.Names(), ",") != "n2,n1" {
+	if login != "bob with b" || strings.Join(d.Names(), ",") != "n2,keyless,n1" {
 		t.Errorf("%q, %v, and the nodes are %q", login, err, d.Names())
 	}
 }

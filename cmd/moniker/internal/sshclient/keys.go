@@ -201,6 +201,20 @@ func (k *keyring) checkExplicitKey(h *host) error {
 	}
 }
 
+// chooseLoginHost returns the host whose user and keys log in at all nodes, so that the user is the same whichever node
+// answers first. It is the first host that has a key or forbids keys, or else the first of all.
+func (k *keyring) chooseLoginHost(hosts []*host) *host {
+	for _, h := range hosts {
+		inAgent, done := agentKeys(h.agent)
+		hasKey := slices.ContainsFunc(k.candidates(h, inAgent), func(id identity) bool { return id.signer != nil })
+		done()
+		if hasKey || h.config.isOff("pubkeyauthentication") {
+			return h
+		}
+	}
+	return hosts[0]
+}
+
 // newKeyOffer returns the keys that the configuration of h offers. The caller must call done after the handshake, even
 // on error. Once the first login has succeeded, every later offer reuses the key of that login. After a provisional
 // login, the current certificates follow that key.
