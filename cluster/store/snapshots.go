@@ -33,11 +33,12 @@ type snapshotDir struct {
 // removeUnfinishedSnapshots deletes the snapshots that a crash has interrupted. No other process may be using the data
 // directory.
 func removeUnfinishedSnapshots(dir string, log hclog.Logger) error {
-	unfinished, err := filepath.Glob(filepath.Join(dir, snapshotsDir, "*"+unfinishedSuffix))
+	unfinished, err := fs.Glob(os.DirFS(dir), snapshotsDir+"/*"+unfinishedSuffix)
 	if err != nil {
 		return err
 	}
-	for _, p := range unfinished {
+	for _, name := range unfinished {
+		p := filepath.Join(dir, name)
 		if err := os.RemoveAll(p); err != nil {
 			return explainError(p, err)
 		}
@@ -105,18 +106,18 @@ func makeTreePrivate(path string) error {
 //
 // A surplus old snapshot is no sign of damage. Raft does not sync its deletions, so a power cut can undo them.
 func (s *snapshotDir) keepOnly(ids []string) error {
-	all, err := filepath.Glob(filepath.Join(s.path, "*-*-*"))
+	all, err := fs.Glob(os.DirFS(s.path), "*-*-*")
 	if err != nil {
 		return err
 	}
-	for _, path := range all {
-		name := filepath.Base(path)
+	for _, name := range all {
 		if slices.Contains(ids, name) {
 			continue
 		}
 		if len(ids) < snapshotsKept || snapshotIndex(name) > snapshotIndex(ids[len(ids)-1]) {
 			s.log.Warn("deleting a snapshot that is damaged: an older one and the log hold the same", "name", name)
 		}
+		path := filepath.Join(s.path, name)
 		if err := os.RemoveAll(path); err != nil {
 			return explainError(path, err)
 		}

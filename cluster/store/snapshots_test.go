@@ -115,3 +115,24 @@ func TestErrorsIncludeOperatorAdvice(t *testing.T) {
 		t.Errorf("it says %q", e.(*Error).Do)
 	}
 }
+
+func TestDataDirectoryIsNotTakenForPattern(t *testing.T) {
+	for _, name := range []string{"chat[1]", "chat[", "chat?", "*"} {
+		parent := t.TempDir()
+		var stores []*testStore
+		for _, name := range []string{"chat1", name} {
+			f := &testStore{t: t, dir: filepath.Join(parent, name)}
+			f.must(os.Mkdir(f.dir, 0o700))
+			f.must(f.open(true))
+			f.addSnapshot(uint64(100+len(stores)), 1).beginSnapshot()
+			f.must(f.Close())
+			stores = append(stores, f)
+		}
+		stores[1].must(stores[1].open(false))
+		for i, want := range []int{2, 1} {
+			if left, _ := os.ReadDir(filepath.Join(stores[i].dir, snapshotsDir)); len(left) != want {
+				t.Errorf("after a start in %s, %s has %v, want %d snapshots", name, stores[i].dir, left, want)
+			}
+		}
+	}
+}

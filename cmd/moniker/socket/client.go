@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"sort"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -249,10 +248,10 @@ func notRunningError(format string, args ...any) error {
 
 // demoNodeNames returns the names of the demo nodes in dir (n1, n2 and so on), in numeric order.
 func demoNodeNames(dir string) []string {
-	found, _ := filepath.Glob(filepath.Join(escapeGlob(dir), "n*", folder.RecordFile))
+	found, _ := fs.Glob(os.DirFS(dir), "n*/"+folder.RecordFile) // the pattern is valid
 	var names []string
 	for _, path := range found {
-		name := filepath.Base(filepath.Dir(path))
+		name := filepath.Dir(path)
 		if _, err := strconv.Atoi(name[1:]); err == nil {
 			names = append(names, name)
 		}
@@ -263,8 +262,4 @@ func demoNodeNames(dir string) []string {
 		return a < b
 	})
 	return names
-}
-
-func escapeGlob(dir string) string {
-	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(dir)
 }
