@@ -8,9 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// termKey is the stable store key of raft's current term.
-const termKey = "CurrentTerm"
-
 // Origin describes the starting point of a new store: the index and term of its initial snapshot, and its only
 // server.
 type Origin struct {

@@ -242,8 +242,9 @@ func (f *boltFile) withWriteLock(change func() error) error {
 // StoreLog implements raft.LogStore.
 func (f *boltFile) StoreLog(l *raft.Log) error { return f.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore.
+// StoreLogs implements raft.LogStore. It stores each entry with its checksum.
 func (f *boltFile) StoreLogs(entries []*raft.Log) error {
+	entries = withSums(entries)
 	return f.withWriteLock(func() error {
 		if last, _ := f.bolt.LastIndex(); len(entries) > 0 && entries[0].Index <= last {
 			f.truncations++

@@ -38,7 +38,7 @@ func newRewriteFixture(t *testing.T) *rewriteFixture {
 	r := &rewriteFixture{t: t, dir: t.TempDir(), term: 1}
 	s, err := openStore(t, r.dir, "c/me", true)
 	mustSucceed(t, err)
-	mustSucceed(t, s.Stable.Set([]byte(voteCandidateKey), []byte("n2")), s.Close()) // this key is not written again after the store is reopened
+	mustSucceed(t, s.Stable.Set([]byte("old"), []byte("n2")), s.Close()) // this key is not written again after the store is reopened
 	r.Store, err = openStore(t, r.dir, "c/me", false)
 	mustSucceed(t, err)
 	mustSucceed(t, r.appendEntries(10, strings.Repeat("forgotten", 500)), r.appendEntries(12, strings.Repeat("kept", 25_000)),
@@ -79,9 +79,9 @@ func (r *rewriteFixture) wantNoDataLoss(when string) {
 	mustSucceed(t, err)
 	first, last, err := logBounds(s.Log)
 	term, _ := s.Stable.GetUint64([]byte(termKey))
-	vote, _ := s.Stable.Get([]byte(voteCandidateKey))
-	if first != 11 || last != r.last || term != r.term || string(vote) != "n2" || err != nil {
-		t.Fatalf("%s: entries %d to %d of %d, term %d of %d, vote %q: %v", when, first, last, r.last, term, r.term, vote, err)
+	old, _ := s.Stable.Get([]byte("old"))
+	if first != 11 || last != r.last || term != r.term || string(old) != "n2" || err != nil {
+		t.Fatalf("%s: entries %d to %d of %d, term %d of %d, old value %q: %v", when, first, last, r.last, term, r.term, old, err)
 	}
 	for index := first; index <= last; index++ {
 		var have, want raft.Log

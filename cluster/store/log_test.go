@@ -58,7 +58,7 @@ func TestGetLogReturnsTermOfLastSnapshotEntry(t *testing.T) {
 	if err := log.GetLog(100, &l); err != nil || l.Index != 100 || l.Term != 1 {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if err := checkEntry(l); err == nil {
+	if err := checkEntry(&l); err == nil {
 		t.Error("if it were ever applied nobody would notice")
 	}
 	for _, index := range []uint64{50, 99, 111} {

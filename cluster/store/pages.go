@@ -120,11 +120,8 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 	if err != nil {
 		return err
 	}
-	keys, err := pageKeys(p)
+	keys, err := checkPage(p, low, high)
 	if err != nil {
-		return fmt.Errorf("page %d: %w", id, err)
-	}
-	if err := checkOrder(keys, low, high); err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
 	}
 	for i, k := range keys {
@@ -143,6 +140,31 @@ func (t *pageTree) checkSubtree(id uint64, low, high []byte) error {
 		}
 	}
 	return nil
+}
+
+// checkPage returns the keys of a page, which must begin with low and stay below high.
+func checkPage(p, low, high []byte) ([][]byte, error) {
+	keys, err := pageKeys(p)
+	if err != nil {
+		return nil, err
+	}
+	if hidesElements(p, len(keys)) {
+		return nil, fmt.Errorf("it has more entries than the %d in its header", len(keys))
+	}
+	return keys, checkOrder(keys, low, high)
+}
+
+// hidesElements reports whether a page has more than count elements. A lower count in the header would silently cut off
+// the newest log entries. bbolt puts the first key right after the last element, and fills an empty page with zeros.
+func hidesElements(p []byte, count int) bool {
+	first := p[pageHeaderSize:]
+	if len(first) < elementSize {
+		return false
+	}
+	if binary.NativeEndian.Uint16(p[8:]) == leafPageFlag {
+		first = first[4:] // skips the element's flags
+	}
+	return uint64(binary.NativeEndian.Uint32(first)) > uint64(count*elementSize)
 }
 
 // checkOrder checks that the keys of a page begin with low, ascend, and stay below high. A nil bound is open. bbolt
@@ -230,11 +252,8 @@ func (t *pageTree) checkBucket(e []byte) error {
 	if root != 0 {
 		return t.checkSubtree(root, nil, nil)
 	}
-	keys, err := pageKeys(inline)
-	if err != nil {
-		return err
-	}
-	return checkOrder(keys, nil, nil)
+	_, err = checkPage(inline, nil, nil)
+	return err
 }
 
 // leafValue returns the value of the leaf element e, which pageKeys must have checked.

@@ -156,6 +156,35 @@ func FuzzFlippedPages(f *testing.F) {
 	})
 }
 
+// The three logs are inline in the root page, in a leaf of their own, and below a branch.
+func TestLowerCountInPageHeaderIsRefused(t *testing.T) {
+	const countOffset = 10
+	for _, entries := range []uint64{4, 16, 100} {
+		f := newTestStore(t).addEntries(1, entries, 1)
+		f.must(f.Close())
+		intact, pageSize := f.readFile(), os.Getpagesize()
+		tree := readNewestTree(bytes.NewReader(intact), pageSize)
+		f.must(tree.checkSubtree(tree.root, nil, nil))
+		var headers []int
+		for id := range tree.seen {
+			headers = append(headers, int(id)*pageSize)
+		}
+		if len(headers) == 1 {
+			root := int(tree.root) * pageSize
+			headers = append(headers, root+bytes.Index(intact[root:], []byte(logBucket))+len(logBucket)+16)
+		}
+		for _, at := range headers {
+			for count := range binary.NativeEndian.Uint16(intact[at+countOffset:]) {
+				damaged := bytes.Clone(intact)
+				binary.NativeEndian.PutUint16(damaged[at+countOffset:], count)
+				if checkPages(bytes.NewReader(damaged), pageSize) == nil {
+					t.Errorf("with %d entries, the page at %d may have the count %d", entries, at, count)
+				}
+			}
+		}
+	}
+}
+
 // A byte of damage must either stop the node at its start, with advice, or never make bbolt panic.
 func TestStoreWithDamagedByteIsRefusedOrUsable(t *testing.T) {
 	long.Only(t, "it opens hundreds of damaged files")

@@ -7,9 +7,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-
-	"moniker/fsm"
 )
 
 // snapshotKey is the key in raft.db for the last index of the newest snapshot that was ever completed. Raft deletes
@@ -71,6 +68,7 @@ type inventory struct {
 	first, last    uint64             // first and last log index; zero if the log is empty
 	contiguousFrom uint64             // the log is contiguous from this index to its end
 	recorded       uint64             // last index of the newest snapshot ever completed, as stored under snapshotKey
+	newestTerm     uint64             // highest term of an entry in the log or the newest snapshot
 }
 
 // snapshotEnd returns the position of the last entry in the newest readable snapshot, or zeros if there is none.
@@ -88,6 +86,7 @@ func (c inventory) snapshotEnd() position {
 // prepareForRaft deletes log entries that a snapshot from the leader has superseded. If the log is not contiguous, it
 // deletes the entries before the missing range. If the process crashed while installing the snapshot, it deletes the
 // whole log. It also deletes damaged snapshots, because they would count towards raft's limit of retained snapshots.
+// The node abstains from the election of its current term.
 func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog.Logger) error {
 	c, err := s.checkInventory()
 	if err != nil {
@@ -109,6 +108,9 @@ func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog
 			return explainError(s.path, err)
 		}
 	}
+	if err := abstain(s.Stable); err != nil {
+		return explainError(s.path, err)
+	}
 	return keepOnly(c.readable)
 }
 
@@ -121,7 +123,7 @@ func (s Store) undoInterruptedBootstrap() error {
 	return s.Stable.SetUint64([]byte(termKey), 0)
 }
 
-// checkInventory returns the inventory of the store, or an error if the store has lost data.
+// checkInventory returns the inventory of the store, or an error if the store has lost data or its term.
 func (s Store) checkInventory() (inventory, error) {
 	c, err := s.readInventory()
 	if err != nil {
@@ -129,6 +131,9 @@ func (s Store) checkInventory() (inventory, error) {
 	}
 	if what := c.describeLoss(); what != "" {
 		return c, newDamagedError(filepath.Dir(s.path), what)
+	}
+	if err := checkTerm(s.Stable, c.newestTerm); err != nil {
+		return c, newDamagedError(s.path, err)
 	}
 	return c, nil
 }
@@ -174,64 +179,20 @@ func (s Store) readInventory() (c inventory, err error) {
 	if c.first, c.last, err = logBounds(s.Log); err != nil {
 		return c, newDamagedError(s.path, err)
 	}
+	c.newestTerm = c.snapshotEnd().term
 	for c.contiguousFrom = c.last + 1; c.contiguousFrom > max(c.first, 1); c.contiguousFrom-- {
-		err := readEntry(s.Log, c.contiguousFrom-1, new(raft.Log))
+		var entry raft.Log
+		err := readEntry(s.Log, c.contiguousFrom-1, &entry)
 		if errors.Is(err, raft.ErrLogNotFound) {
 			break
 		}
 		if err != nil {
 			return c, newDamagedError(s.path, err)
 		}
+		c.newestTerm = max(c.newestTerm, entry.Term)
 	}
-	c.recorded, err = s.Stable.GetUint64([]byte(snapshotKey))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
+	if c.recorded, err = readNumber(s.Stable, snapshotKey); err != nil {
 		return c, newDamagedError(s.path, err)
 	}
 	return c, nil
-}
-
-// readEntry reads an entry and checks it for damage. It does not wrap raft.ErrLogNotFound, because raft compares it
-// with ==.
-func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
-	err := log.GetLog(index, l)
-	if err == nil {
-		err = checkEntry(*l)
-	}
-	if err == nil && l.Index != index {
-		err = fmt.Errorf("it has index %d", l.Index)
-	}
-	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
-		return err
-	}
-	return fmt.Errorf("entry %d: %w", index, err)
-}
-
-// checkEntry returns an error if an entry's data does not fit its type. Only commands have a checksum. An unknown
-// command from a newer release does not count as damage.
-func checkEntry(l raft.Log) error {
-	switch l.Type {
-	case raft.LogCommand:
-		if _, err := fsm.DecodeEntry(l.Data); !errors.As(err, new(fsm.UnknownKind)) {
-			return err
-		}
-		return nil
-	case raft.LogConfiguration:
-		return checkConfiguration(l.Data)
-	case raft.LogNoop, raft.LogBarrier:
-		if _, err := fsm.DecodeEntry(l.Data); err != nil { // otherwise it is a command, which raft would skip
-			return nil
-		}
-	}
-	return fmt.Errorf("its type, %d, is wrong", l.Type)
-}
-
-// checkConfiguration returns an error if raft would panic on decoding a configuration.
-func checkConfiguration(data []byte) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("%v", r)
-		}
-	}()
-	raft.DecodeConfiguration(data)
-	return nil
 }

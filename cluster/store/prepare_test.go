@@ -46,9 +46,18 @@ func (s *testStore) must(err error) {
 	}
 }
 
+// enterTerm raises the current term, as raft does before it stores anything of a term.
+func (s *testStore) enterTerm(term uint64) {
+	s.t.Helper()
+	if current, _ := readNumber(s.Stable, termKey); term > current {
+		s.must(s.Stable.SetUint64([]byte(termKey), term))
+	}
+}
+
 // addSnapshot takes a snapshot whose last entry has this index and term.
 func (s *testStore) addSnapshot(index, term uint64) *testStore {
 	s.t.Helper()
+	s.enterTerm(term)
 	_, trans := raft.NewInmemTransport("me")
 	sink, err := s.Snapshots.Create(1, index, term, raft.Configuration{}, 1, trans)
 	s.must(err)
@@ -61,6 +70,7 @@ func (s *testStore) addSnapshot(index, term uint64) *testStore {
 // addEntries appends entries of a term. The store accepts them even if they leave a hole.
 func (s *testStore) addEntries(from, to, term uint64) *testStore {
 	s.t.Helper()
+	s.enterTerm(term)
 	for index := from; index <= to; index++ {
 		s.must(s.Log.StoreLog(&raft.Log{Index: index, Term: term, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: term}, 0, nil)}))
 	}

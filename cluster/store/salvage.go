@@ -88,5 +88,5 @@ func readPageSize(path string) int {
 // decodeEntry decodes an entry as raft-boltdb has stored it, and reports whether it is intact.
 func decodeEntry(key, value []byte) (entry raft.Log, ok bool) {
 	err := codec.NewDecoderBytes(value, &codec.MsgpackHandle{}).Decode(&entry)
-	return entry, err == nil && bytes.Equal(key, binary.BigEndian.AppendUint64(nil, entry.Index)) && checkEntry(entry) == nil
+	return entry, err == nil && bytes.Equal(key, binary.BigEndian.AppendUint64(nil, entry.Index)) && checkEntry(&entry) == nil
 }

@@ -26,10 +26,10 @@ func (s *testStore) flipBit(index uint64) {
 	s.replaceEntry(entry)
 }
 
-// replaceEntry overwrites an entry, and leaves no intact copy in a freed page.
+// replaceEntry overwrites an entry without computing its checksum, and leaves no intact copy in a freed page.
 func (s *testStore) replaceEntry(entry raft.Log) {
 	s.t.Helper()
-	s.must(errors.Join(s.Log.StoreLog(&entry), s.Rewrite(s.t.Context())))
+	s.must(errors.Join(s.file.bolt.StoreLog(&entry), s.Rewrite(s.t.Context())))
 }
 
 func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
@@ -37,8 +37,17 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		return func(f *testStore) { f.must(errors.Join(f.Close(), os.Truncate(f.path, int64(size)))) }
 	}
 	retype := func(to raft.LogType, data []byte) func(*testStore) {
-		return func(f *testStore) { f.replaceEntry(raft.Log{Index: 5, Term: 1, Type: to, Data: data}) }
+		return func(f *testStore) {
+			var entry raft.Log
+			f.must(f.Log.GetLog(5, &entry))
+			entry.Type, entry.Data = to, data
+			f.replaceEntry(entry)
+		}
 	}
+	storeWithoutSum := func(as raft.LogType, data []byte) func(*testStore) {
+		return func(f *testStore) { f.replaceEntry(raft.Log{Index: 5, Term: 1, Type: as, Data: data}) }
+	}
+	command := fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)
 	clearMetaPages := func(f *testStore) {
 		f.must(f.Close())
 		file := f.readFile()
@@ -52,7 +61,9 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
 		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
 		"an unknown type":                   {retype(16, nil), 4},
-		"a command typed as a no-op":        {retype(raft.LogNoop, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)), 4},
+		"a command typed as a no-op":        {retype(raft.LogNoop, command), 4},
+		"the same without a checksum":       {storeWithoutSum(raft.LogNoop, command), 4},
+		"a cut command without a checksum":  {storeWithoutSum(raft.LogCommand, command[1:]), 4},
 		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
 		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
 		"no meta page":                      {clearMetaPages, 6},
@@ -90,7 +101,7 @@ func TestSalvageLosesOnlyWhatFollowsZeroedPage(t *testing.T) {
 	f.must(f.Stable.Set([]byte("padding"), make([]byte, os.Getpagesize()/3))) // the stable store gets its own page
 	mark := func(index uint64) []byte { return fmt.Appendf(nil, "<%200d>", index) }
 	for index := uint64(2); index <= last; index++ {
-		f.must(f.Log.StoreLog(&raft.Log{Index: index, Term: 1, Data: fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil), Extensions: mark(index)}))
+		f.must(f.Log.StoreLog(&raft.Log{Index: index, Term: 1, Type: raft.LogNoop, Data: mark(index)}))
 	}
 	f.must(f.Close())
 	intact, err := os.ReadFile(f.path)
@@ -167,7 +178,7 @@ func TestSalvageReadsFileOfMachineWithOtherPageSize(t *testing.T) {
 	f.must(errors.Join(f.Close(), os.Remove(f.path)))
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: f.path, BoltOptions: &bbolt.Options{PageSize: 4 * os.Getpagesize()}})
 	f.must(err)
-	f.Log = bolt
+	f.Log, f.Stable = bolt, bolt
 	f.addEntries(2, 6, 1)
 	f.must(bolt.Close())
 	s, err := Salvage(f.dir, "c/me")

@@ -38,6 +38,7 @@ func createPopulatedStore(t *testing.T) (dir, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	mustSucceed(t, s.Stable.SetUint64([]byte(termKey), 1))
 	for i := range uint64(200) {
 		post := fsm.Post{Room: "#lobby", Text: fmt.Sprintf("line %d.%s", i+1, strings.Repeat("x", 400))}
 		p := fsm.Proposal{From: 1, Number: i + 1, Command: post}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/test/support/long"
 )
 
@@ -50,8 +49,7 @@ func (s *testStore) appendMarked(count int) {
 	s.must(err)
 	var entries []*raft.Log
 	for index := last + 1; len(entries) < count; index++ {
-		data := fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 0, nil)
-		entries = append(entries, &raft.Log{Index: index, Term: 1, Data: data, Extensions: entryMark(index)})
+		entries = append(entries, &raft.Log{Index: index, Term: 1, Type: raft.LogNoop, Data: entryMark(index)})
 	}
 	s.must(s.Log.StoreLogs(entries))
 }

@@ -1,39 +1,61 @@
 package store
 
-import "github.com/hashicorp/raft"
+import (
+	"fmt"
 
-// These are the stable store keys of raft's latest vote.
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+// These are the stable store keys of raft's current term and latest vote. Their values have no checksum, because raft-boltdb
+// dictates their format.
 const (
+	termKey          = "CurrentTerm"
 	voteTermKey      = "LastVoteTerm"
 	voteCandidateKey = "LastVoteCand"
 )
 
-// crashSafeVoteStore ensures that a crash cannot leave a vote that the node never cast. A vote must be stored
-// atomically (Raft paper, figure 2), but raft v1.7.3 writes first the term and then the candidate. A crash between
-// the two writes records a vote for the previous candidate in the new term. Raft would later grant that candidate's
-// vote request without comparing logs.
-//
-// crashSafeVoteStore writes the candidate first. A crash then leaves the new candidate with the term of the previous
-// vote. This is harmless, because raft stores a later current term before it votes, and ignores requests from earlier
-// terms. Only raft's main loop writes votes.
-type crashSafeVoteStore struct {
-	raft.StableStore
-	term uint64 // the vote's term, buffered until the candidate is written
-}
+// noCandidate is the candidate of an abstention. It is not the address of any node.
+const noCandidate = "nobody"
 
-// SetUint64 implements raft.StableStore.
-func (v *crashSafeVoteStore) SetUint64(key []byte, value uint64) error {
-	if string(key) != voteTermKey {
-		return v.StableStore.SetUint64(key, value)
+// checkTerm returns an error if the current term is lower than that of the vote, or than entryTerm, that of the newest
+// entry. Raft stores a term before it acts in it, so one of these numbers is then damaged.
+//
+// Any other wrong term is safe: a node has promised nothing in a term in which it has neither voted nor stored an entry.
+func checkTerm(stable raft.StableStore, entryTerm uint64) error {
+	term, err := readNumber(stable, termKey)
+	if err != nil {
+		return err
 	}
-	v.term = value
+	voteTerm, err := readNumber(stable, voteTermKey)
+	if err != nil {
+		return err
+	}
+	if used := max(voteTerm, entryTerm); used > term {
+		return fmt.Errorf("its term is %d, but it has a vote or an entry of term %d", term, used)
+	}
 	return nil
 }
 
-// Set implements raft.StableStore.
-func (v *crashSafeVoteStore) Set(key, value []byte) error {
-	if err := v.StableStore.Set(key, value); err != nil || string(key) != voteCandidateKey {
+// abstain replaces the stored vote, so that a starting node votes for nobody in the term in which it stopped. The stored
+// vote may be damaged, or half written: raft v1.7.3 writes first the term and then the candidate, and a crash between
+// the two leaves a vote for the previous candidate. At worst, abstaining costs the election of that one term.
+func abstain(stable raft.StableStore) error {
+	term, err := readNumber(stable, termKey)
+	if err != nil {
 		return err
 	}
-	return v.StableStore.SetUint64([]byte(voteTermKey), v.term)
+	if err := stable.Set([]byte(voteCandidateKey), []byte(noCandidate)); err != nil {
+		return err
+	}
+	return stable.SetUint64([]byte(voteTermKey), term)
+}
+
+// readNumber returns a number from the stable store, or zero if the key is missing.
+func readNumber(stable raft.StableStore, key string) (uint64, error) {
+	n, err := stable.GetUint64([]byte(key))
+	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
+		return 0, err
+	}
+	return n, nil
 }

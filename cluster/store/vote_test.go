@@ -31,20 +31,24 @@ func (s *crashingStore) SetUint64(key []byte, value uint64) error {
 	return s.InmemStore.SetUint64(key, value)
 }
 
-// A node votes for candidate "a" in term 1. It then crashes while storing its vote for "b" in term 2, at each
-// possible write. After a restart it must reject "a", which requests a vote in term 2 with an outdated log.
+// A node votes for candidate "a" in term 2. It then crashes while storing its vote for "b" in term 3, at each
+// possible write. After a restart it must reject "a", which requests a vote in term 3 with an outdated log.
 func TestCrashDuringVoteLeavesNoVoteForWrongCandidate(t *testing.T) {
 	for writes := range 4 {
 		disk := &crashingStore{raft.NewInmemStore(), 100}
 		vote := func(candidate string, term, lastIndex uint64, started func()) bool {
 			s := Store{Log: disk, Stable: disk, Snapshots: raft.NewInmemSnapshotStore()}
 			s.Guard(func(err error) { t.Error(err) }, func(time.Duration) {})
+			log, err := s.RaftLog(1, hclog.NewNullLogger())
+			if err != nil {
+				t.Fatal(err)
+			}
 			_, me := raft.NewInmemTransport("me")
 			_, other := raft.NewInmemTransport("")
 			other.Connect("me", me)
 			config := raft.DefaultConfig()
 			config.LocalID, config.Logger = "me", hclog.NewNullLogger()
-			r, err := raft.NewRaft(config, noopFSM{}, s.Log, s.Stable, s.Snapshots, me)
+			r, err := raft.NewRaft(config, noopFSM{}, log, s.Stable, s.Snapshots, me)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -59,15 +63,32 @@ func TestCrashDuringVoteLeavesNoVoteForWrongCandidate(t *testing.T) {
 			disk.writes = 100
 			return resp.Granted
 		}
-		if !vote("a", 1, 0, func() {}) || disk.StoreLog(&raft.Log{Index: 1}) != nil {
+		if !vote("a", 2, 0, func() {}) || disk.StoreLog(&raft.Log{Index: 1, Type: raft.LogNoop}) != nil {
 			t.Fatal("the first vote failed")
 		}
-		vote("b", 2, 1, func() { disk.writes = writes })
-		if vote("a", 2, 0, func() {}) {
+		vote("b", 3, 1, func() { disk.writes = writes })
+		if vote("a", 3, 0, func() {}) {
 			t.Errorf("after %d writes a candidate with an older log gets the vote", writes)
 		}
-		if got, want := vote("c", 2, 1, func() {}), writes < 3; got != want {
-			t.Errorf("after %d of 3 writes a third candidate gets the vote: %v", writes, got)
+		if vote("c", 3, 1, func() {}) {
+			t.Errorf("after %d writes and a restart, a third candidate gets the vote", writes)
 		}
+		if !vote("c", 4, 1, func() {}) {
+			t.Errorf("after %d writes the node does not vote in the next term", writes)
+		}
+	}
+}
+
+func TestOpenRefusesTermBelowThatOfVoteOrEntry(t *testing.T) {
+	for name, useTerm := range map[string]func(*testStore){
+		"a vote":     func(f *testStore) { f.must(f.Stable.SetUint64([]byte(voteTermKey), 5)) },
+		"an entry":   func(f *testStore) { f.addEntries(3, 3, 5) },
+		"a snapshot": func(f *testStore) { f.addSnapshot(9, 5) },
+	} {
+		f := newTestStore(t).addEntries(1, 2, 1)
+		useTerm(f)
+		f.must(errors.Join(f.Stable.SetUint64([]byte(termKey), 4), f.Close()))
+		t.Log(name)
+		assertOpenFails(t, f.dir, "c/me", false, "its term is 4, but it has a vote or an entry of term 5")
 	}
 }

@@ -30,7 +30,7 @@ func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
 	s.Log = &guardedLog{s.Log, w, s.Appended}
 	s.guarded = &guardedSnapshotStore{s.Snapshots, s.Log, s.Stable, w}
 	s.Snapshots = s.guarded
-	s.Stable = &crashSafeVoteStore{StableStore: &guardedStableStore{s.Stable, w}}
+	s.Stable = &guardedStableStore{s.Stable, w}
 }
 
 // Watch records that the node is running, so that Guard's halt callback ends it. Watch returns when ctx is done.
