@@ -157,11 +157,7 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		remains.Term, remains.Index = l.Term, id.Index(index)
 		progress(index-first+1, last-first+1)
 	}
-	known, err := integrity.NewWitness(s.Stable)
-	if err != nil {
-		return Remains{}, err
-	}
-	remains.Known = known.AppliedIndexes()
+	remains.Known = integrity.NewWitness(s.Stable, hclog.NewNullLogger()).AppliedIndexes()
 	remains.Archive.recovered = true
 	for _, server := range servers {
 		remains.Alone = remains.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)

@@ -116,10 +116,7 @@ func New(c Config) (*Node, error) {
 	n.env.Log = n.view.LoggerWithNodeNames(c.Logger)
 	n.disk = survey.NewDiskMonitor(n.env, c.Space)
 	n.configuration = raftguard.NewConfigurationGuard(c.Store.Log, c.Store.Snapshots, n.env.Log)
-	var err error
-	if n.witness, err = integrity.NewWitness(c.Store.Stable); err != nil {
-		return nil, err
-	}
+	n.witness = integrity.NewWitness(c.Store.Stable, n.env.Log)
 
 	about := []any{"name", c.Name, "id", c.Self}
 	if c.Release != "" {
@@ -136,6 +133,7 @@ func New(c Config) (*Node, error) {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
 	n.snapshots = replica.NewSnapshotPacer(func() raft.SnapshotFuture { return n.view.Raft().Snapshot() })
+	var err error
 	if n.scrubber, err = scrub.New(n.env, n.machine, c.Store, scrub.Hooks{
 		TakeSnapshot: n.snapshots.Take, Renew: n.renewer.RenewSoon, ScrubArchive: n.archiver.Scrub, Write: n.store.Write,
 	}); err != nil {

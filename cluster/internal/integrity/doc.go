@@ -15,5 +15,5 @@
 //   - A hash is stamped into entries only after a majority has confirmed it.
 //   - Raft does not use a connection until both ends have completed the handshake.
 //   - Rollback detection is best effort. A Witness knows only what peers have reported to it, and persists that only
-//     once a minute.
+//     once a minute, with a checksum.
 package integrity
