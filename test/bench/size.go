@@ -5,7 +5,8 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"path/filepath"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -126,7 +127,7 @@ func (s *intervalStats) measure(g *processGroup, measureInterval func() (traffic
 func (g *processGroup) newestSnapshotTimes() []string {
 	newest := make([]string, len(g.nodes))
 	for i := range newest {
-		paths, _ := filepath.Glob(filepath.Join(g.dataDir(i), "snapshots", "*-*-*")) // Glob fails only if the pattern is invalid
+		paths, _ := fs.Glob(os.DirFS(g.dataDir(i)), "snapshots/*-*-*") // Glob fails only if the pattern is invalid
 		for _, path := range paths {
 			newest[i] = max(newest[i], path[strings.LastIndexByte(path, '-'):])
 		}

@@ -65,10 +65,10 @@ func checkRecordedRun(path string) (int, error) {
 // writeReport writes the HTML page into the run's report directory.
 func writeReport(dir string, run *record.Run, findings []report.Finding, inconclusive error) error {
 	p := report.Page{Run: run, Findings: findings, Inconclusive: inconclusive}
-	logs, _ := filepath.Glob(filepath.Join(dir, "logs", "*"))
+	logs, _ := os.ReadDir(filepath.Join(dir, "logs"))
 	for _, l := range logs {
-		if info, err := os.Stat(l); err == nil && info.Mode().IsRegular() {
-			p.Logs = append(p.Logs, "logs/"+filepath.Base(l))
+		if l.Type().IsRegular() {
+			p.Logs = append(p.Logs, "logs/"+l.Name())
 		}
 	}
 	return writeFile(filepath.Join(dir, "index.html"), p.Write)

@@ -48,11 +48,13 @@ func (r HoldRequest) Publish(path string) error {
 
 // HoldingNodeName returns the name of the node that has claimed the hold request, or "" if the request is unclaimed.
 func HoldingNodeName(path string) string {
-	found, _ := filepath.Glob(path + claimedSuffix + "*")
-	if len(found) == 0 {
-		return ""
+	entries, _ := os.ReadDir(filepath.Dir(path))
+	for _, e := range entries {
+		if holder, ok := strings.CutPrefix(e.Name(), filepath.Base(path)+claimedSuffix); ok {
+			return holder
+		}
 	}
-	return strings.TrimPrefix(found[0], path+claimedSuffix)
+	return ""
 }
 
 // Release withdraws the hold request, so that held data is delivered. It returns the name of the node that had

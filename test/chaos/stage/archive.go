@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -77,16 +78,16 @@ func archiveFaultInjector(begin, end func(*node, *faultRand) (string, error)) fu
 	}
 }
 
-// archiveFiles returns the paths of the archive database in dir and of SQLite's auxiliary files.
+// archiveFiles returns the names of the archive database in dir and of SQLite's auxiliary files.
 func archiveFiles(dir string) []string {
-	found, _ := filepath.Glob(filepath.Join(dir, archive.File+"*"))
+	found, _ := fs.Glob(os.DirFS(dir), archive.File+"*")
 	return found
 }
 
 func deleteArchive(n *node, _ *faultRand) (description string, err error) {
 	err = os.Remove(filepath.Join(n.dir, archive.File))
-	for _, path := range archiveFiles(n.dir) {
-		err = errors.Join(err, os.Remove(path))
+	for _, name := range archiveFiles(n.dir) {
+		err = errors.Join(err, os.Remove(filepath.Join(n.dir, name)))
 	}
 	return "it is deleted", err
 }
@@ -129,10 +130,10 @@ func restoreArchiveCopy(n *node, d *faultRand) (string, error) {
 func archiveCopyDir(n *node) string { return n.dir + ".archive" }
 
 func copyArchiveFiles(from, to string) error {
-	for _, path := range archiveFiles(from) {
-		data, err := os.ReadFile(path)
+	for _, name := range archiveFiles(from) {
+		data, err := os.ReadFile(filepath.Join(from, name))
 		if err == nil {
-			err = os.WriteFile(filepath.Join(to, filepath.Base(path)), data, 0o600)
+			err = os.WriteFile(filepath.Join(to, name), data, 0o600)
 		}
 		if err != nil {
 			return err

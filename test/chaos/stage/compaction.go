@@ -4,7 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"path/filepath"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -65,8 +66,8 @@ func compactLogs(ctx context.Context, nodes ...*node) error {
 	return nil
 }
 
-// snapshotDirs returns the directories of the node's finished snapshots.
+// snapshotDirs returns the directories of the node's finished snapshots, relative to its data directory.
 func (n *node) snapshotDirs() []string {
-	found, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*-*-*[0-9]"))
+	found, _ := fs.Glob(os.DirFS(n.dir), "snapshots/*-*-*[0-9]")
 	return found
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -198,7 +199,7 @@ func flipByte(b []byte, d *faultRand) {
 }
 
 func corruptSnapshot(n *node, d *faultRand) (string, error) {
-	found, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*-*-*", "state.bin"))
+	found, _ := fs.Glob(os.DirFS(n.dir), "snapshots/*-*-*/state.bin")
 	if len(found) == 0 {
 		return "", errNothingToDamage
 	}
@@ -211,7 +212,7 @@ func corruptSnapshot(n *node, d *faultRand) (string, error) {
 	if d.IntN(3) == 0 {
 		newest = filepath.Join(filepath.Dir(newest), "meta.json")
 	}
-	return corruptFile(newest, d)
+	return corruptFile(filepath.Join(n.dir, newest), d)
 }
 
 func corruptConfigOrKeyFile(n *node, d *faultRand) (string, error) {

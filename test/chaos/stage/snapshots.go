@@ -33,7 +33,7 @@ func (s *Stage) startFrequentSnapshots() (stop func() int) {
 	count := func() int {
 		for _, n := range s.members() {
 			for _, dir := range n.snapshotDirs() {
-				seen[dir] = true
+				seen[n.name+"/"+dir] = true
 			}
 		}
 		return len(seen)
