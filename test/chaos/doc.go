@@ -32,6 +32,14 @@
 //   - No crowd hurts the cluster (crowd). While 300 users log in to the leader and leave, the term must not rise and
 //     no post may take over 3 s.
 //
+// -beside REVISION mixes in the previous release, whose node program is built from that git revision. The first node
+// and every other one begin with it, so the cluster has its feature level. Each restart switches a node to the other
+// release, which must then open the node's files. All faults and invariants apply. The run is inconclusive unless each
+// release has led a node of the other.
+//
+// -skew makes the wall clocks disagree for the whole run, and the clock faults add to it. The nodes renew their leases
+// every 5/3 s, so a skew such as 7.3s also shifts their renewals against each other.
+//
 // The nodes join with tokens, so chaos does not test --peers. A run writes run.json, which -judge reads again.
 //
 // Even a short run exercises log compaction, because the nodes are built with a hook that takes a snapshot on

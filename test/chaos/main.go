@@ -63,6 +63,8 @@ type options struct {
 	faults     string
 	nodes      int
 	clients    int
+	beside     string
+	skew       time.Duration
 	out        string
 	each       bool
 	strict     bool
@@ -83,6 +85,7 @@ const usage = `Starts a cluster of real nodes, injects faults, repairs them, and
   go run ./test/chaos -seed 7 -faults kill,cut-leader,client
   go run ./test/chaos -faults all,-damage            all faults except the damage family
   go run ./test/chaos -each -quick -for 20m          each fault at least once
+  go run ./test/chaos -beside REVISION -skew 7.3s    with nodes of the previous release, and wall clocks that disagree
   go run ./test/chaos -prove                         run the builds with a planted bug; each must be detected
   go run ./test/chaos -list                          list all faults and all builds with a planted bug
 
@@ -102,6 +105,8 @@ func parseOptions(args []string) (options, error) {
 	f.StringVar(&o.faults, "faults", "all", "faults to inject: names or families, separated by commas; a - excludes one")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.IntVar(&o.clients, "clients", 24, "number of SSH clients")
+	f.StringVar(&o.beside, "beside", "", "git revision of the previous release: every other node begins with it, and each restart switches a node's release")
+	f.DurationVar(&o.skew, "skew", 0, "the nodes' wall clocks are off by 0, +1, -1, +2, ... times this for the whole run")
 	f.StringVar(&o.out, "out", "", "folder for the report (default: a new temporary folder)")
 	f.BoolVar(&o.each, "each", false, "end when each fault has been injected, and fail if -for is too short for that")
 	f.BoolVar(&o.strict, "strict", false, "for a seed that is known to pass: also fail if the run is inconclusive")
@@ -136,6 +141,8 @@ func (o options) validate(extraArgs int) error {
 		return fmt.Errorf("unexpected argument: only flags are accepted")
 	case o.nodes < 1 || o.nodes > 9:
 		return fmt.Errorf("-nodes must be between 1 and 9")
+	case o.beside != "" && o.nodes < 2:
+		return fmt.Errorf("-beside needs at least 2 nodes")
 	case o.clients < 1:
 		return fmt.Errorf("-clients must be at least 1")
 	case o.duration < 5*time.Second:
@@ -160,6 +167,12 @@ func (o options) command() string {
 		if f.on {
 			line += f.name
 		}
+	}
+	if o.beside != "" {
+		line += " -beside " + o.beside
+	}
+	if o.skew != 0 {
+		line += " -skew " + o.skew.String()
 	}
 	if o.sabotage != "" {
 		line += " -sabotage " + o.sabotage

@@ -48,7 +48,7 @@ func TestFaultIsRepeatedUntilItHasAnEffect(t *testing.T) {
 }
 
 func TestCommandLineReproducesTheOptions(t *testing.T) {
-	for _, args := range [][]string{{}, {"-quick"}, {"-each"}, {"-strict"},
+	for _, args := range [][]string{{}, {"-quick"}, {"-each"}, {"-strict"}, {"-beside", "v1.2.3", "-skew", "7.3s"},
 		{"-seed", "7", "-for", "2m", "-faults", "all,-kill", "-nodes", "5", "-race", "-loopback", "-sabotage", "no-grace"}} {
 		o, err := parseOptions(args)
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 	"moniker/test/chaos/report"
 	"moniker/test/chaos/sabotage"
 	"moniker/test/chaos/stage"
-	"moniker/test/support/rig"
+	"moniker/test/chaos/verdict"
 )
 
 // Timing of the cluster and the run. The cluster's durations are short, so that leases, grace periods and keepalive
@@ -55,7 +55,9 @@ type harness struct {
 	generator *load.Generator
 	injector  *injector
 
-	buildFlags []string // more flags for building the nodes
+	buildFlags      []string // more flags for building the nodes
+	program         string   // path of the node program
+	previousProgram string   // path of the previous release's node program; empty without -beside
 
 	faults   []fault
 	findings []report.Finding
@@ -85,7 +87,7 @@ func (h *harness) execute(ctx context.Context) (exit int, err error) {
 	return h.checkAndReport()
 }
 
-// prepare creates the directories and builds the node program.
+// prepare creates the directories and builds the node programs.
 func (h *harness) prepare(ctx context.Context) error {
 	var err error
 	if h.out == "" {
@@ -102,6 +104,9 @@ func (h *harness) prepare(ctx context.Context) error {
 	if h.dir, err = os.MkdirTemp("", "chaos"); err != nil { // a short path, because the length of socket paths is limited
 		return err
 	}
+	if h.dir, err = filepath.Abs(h.dir); err != nil {
+		return err
+	}
 	if h.log, err = newRunLog(filepath.Join(h.out, "logs", "diary.txt")); err != nil {
 		return err
 	}
@@ -114,21 +119,8 @@ func (h *harness) prepare(ctx context.Context) error {
 		h.log.print("the nodes have a planted bug: %s", bug.Summary)
 	}
 	h.ttl, h.grace = cmp.Or(bug.TTL, defaultTTL), cmp.Or(bug.Grace, defaultGrace)
-	overlay, err := bug.Overlay(h.dir)
-	if err != nil {
-		return err
-	}
-	flags := append([]string{"-overlay", overlay}, h.buildFlags...)
-	if h.race {
-		flags = append(flags, "-race")
-	}
-	if err := rig.Build(ctx, h.programPath(), "moniker/test/chaos/node", flags...); err != nil {
-		return fmt.Errorf("run this in moniker's source folder: %w", err)
-	}
-	return nil
+	return h.buildPrograms(ctx, bug)
 }
-
-func (h *harness) programPath() string { return filepath.Join(h.dir, "node") }
 
 // startCluster starts the nodes and then the clients.
 func (h *harness) startCluster(ctx context.Context) (err error) {
@@ -142,7 +134,8 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 		return canMount() && slices.ContainsFunc(wanted, func(f fault) bool { return strings.HasPrefix(f.name, prefix) })
 	}
 	h.stage, err = stage.Open(ctx, stage.Config{
-		Dir: h.dir, Logs: filepath.Join(h.out, "logs"), Program: h.programPath(), Nodes: h.nodes, CompactBeforeJoin: h.seed%4 != 0,
+		Dir: h.dir, Logs: filepath.Join(h.out, "logs"), Nodes: h.nodes, CompactBeforeJoin: h.seed%4 != 0,
+		Program: h.program, PreviousProgram: h.previousProgram, ClockSkew: h.skew,
 		Loopback: h.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: clusterSettings(h.ttl, h.grace),
 		HostNames: asked("dns-") || asked("lasting-dns"), TTL: h.ttl, Grace: h.grace, Began: began, Logf: h.log.debug,
 		SuspendClients: func(node string) (int, func()) { return h.generator.Suspend(node) },
@@ -331,6 +324,10 @@ func (h *harness) checkAndReport() (int, error) {
 		writeReport(h.out, &h.run, findings, inconclusive))
 	for _, f := range findings {
 		h.log.printFinding(f)
+	}
+	if h.beside != "" {
+		previous, current := verdict.MixedSamples(&h.run)
+		h.log.print("while both releases ran, the previous one led for about %d s and the current one for %d s", previous, current)
 	}
 	if inconclusive != nil {
 		h.log.print("this run is inconclusive: %v", inconclusive)

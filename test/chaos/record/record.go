@@ -205,7 +205,8 @@ type ProcessLifetime struct {
 	// StopRequested is when the process was asked to stop, up to a few seconds before it exited. It is zero if no
 	// stop was requested or if the time was not recorded.
 	StopRequested time.Duration `json:"asked,omitempty"`
-	End           string        `json:"end"` // how the process ended: "killed", "stopped" or "itself"; a graceful stop notifies clients and starts grace periods immediately
+	End           string        `json:"end"`                // how the process ended: "killed", "stopped" or "itself"; a graceful stop notifies clients and starts grace periods immediately
+	Previous      bool          `json:"previous,omitempty"` // the process ran the previous release
 }
 
 // Sample is the state of the cluster at one moment.

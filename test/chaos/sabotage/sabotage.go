@@ -50,13 +50,21 @@ func Find(name string) (Bug, error) {
 	return all[i], nil
 }
 
-// Overlay writes the bug's modified source files into dir, together with a file for `go build -overlay`. It returns
-// the path of the overlay file. The working directory must be inside the module. For the zero Bug, the overlay adds
-// only the test hooks.
-func (s Bug) Overlay(dir string) (string, error) {
+// ModuleDir returns the top directory of moniker's source. The working directory must be inside the module.
+func ModuleDir() (string, error) {
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
+	if err != nil {
+		return "", fmt.Errorf("find the source of %s: %w", modulePath, err)
+	}
+	return strings.TrimSpace(string(dir)), nil
+}
+
+// Overlay writes the bug's modified copies of files in source into dir, together with a file for `go build -overlay`.
+// It returns the path of the overlay file. For the zero Bug, the overlay adds only the test hooks.
+func (s Bug) Overlay(source, dir string) (string, error) {
 	replace := map[string]string{}
 	for i, w := range slices.Concat(hooks(), s.replacements) {
-		path, text, err := w.apply(replace)
+		path, text, err := w.apply(source, replace)
 		if err != nil {
 			return "", fmt.Errorf("sabotage: %s: %w", s.Name, err)
 		}
@@ -77,12 +85,8 @@ func (s Bug) Overlay(dir string) (string, error) {
 // apply performs the replacement in memory, and returns the source file's path and its modified text. If an earlier
 // replacement changed the same file, apply starts from the modified copy, which it looks up in the map by original
 // path.
-func (r replacement) apply(replaced map[string]string) (path, text string, err error) {
-	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", modulePath).Output()
-	if err != nil {
-		return "", "", fmt.Errorf("find the source of %s: %w", modulePath, err)
-	}
-	path = filepath.Join(strings.TrimSpace(string(dir)), r.file)
+func (r replacement) apply(source string, replaced map[string]string) (path, text string, err error) {
+	path = filepath.Join(source, r.file)
 	from := path
 	if to, ok := replaced[path]; ok {
 		from = to

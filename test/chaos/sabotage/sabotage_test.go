@@ -147,7 +147,11 @@ func (c *typeChecker) Import(path string) (*types.Package, error) {
 
 // readOverlay returns the paths of a bug's modified files, keyed by the paths of the originals.
 func readOverlay(t *testing.T, s Bug) map[string]string {
-	path, err := s.Overlay(t.TempDir())
+	source, err := ModuleDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, err := s.Overlay(source, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

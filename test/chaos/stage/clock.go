@@ -27,16 +27,22 @@ func (r *faultRand) clockOffset() time.Duration {
 	return offset
 }
 
-func (n *node) setClockOffset(offset time.Duration) error {
-	temp := n.clockFile + ".new"
-	return errors.Join(os.WriteFile(temp, []byte(offset.String()), 0o600), os.Rename(temp, n.clockFile))
+// clockSkew returns how far the wall clock of the node with index i is off without a fault.
+func (c Config) clockSkew(i int) time.Duration {
+	skew := time.Duration((i+1)/2) * c.ClockSkew
+	if i%2 == 0 {
+		return -skew
+	}
+	return skew
 }
 
-func (n *node) resetClock() error {
-	if err := os.Remove(n.clockFile); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return nil
+// setClockOffset makes the node's wall clock wrong by its skew plus the offset. An offset of 0 ends a fault.
+func (n *node) setClockOffset(offset time.Duration) error {
+	n.clockMu.Lock()
+	defer n.clockMu.Unlock()
+	n.clockFault.Store(offset != 0)
+	temp := n.clockFile + ".new"
+	return errors.Join(os.WriteFile(temp, []byte((n.clockSkew+offset).String()), 0o600), os.Rename(temp, n.clockFile))
 }
 
 func setWrongClock(ctx context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
@@ -44,7 +50,7 @@ func setWrongClock(ctx context.Context, s *Stage, d *faultRand) (*ActiveFault, e
 	if leader := s.leader(); leader != nil && d.IntN(2) == 0 {
 		n = leader
 	}
-	if _, err := os.Stat(n.clockFile); err == nil {
+	if n.clockFault.Load() {
 		return nil, ErrBusy
 	}
 	offset := d.clockOffset()
@@ -53,14 +59,14 @@ func setWrongClock(ctx context.Context, s *Stage, d *faultRand) (*ActiveFault, e
 	}
 	return &ActiveFault{
 		Description: "the wall clock of " + n.name + " is off by " + offset.String(), Nodes: []string{n.name},
-		repair: func(context.Context) error { return n.resetClock() },
+		repair: func(context.Context) error { return n.setClockOffset(0) },
 	}, nil
 }
 
 func jumpClocks(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {
 	nodes := s.members()
 	for _, n := range nodes {
-		if _, err := os.Stat(n.clockFile); err == nil {
+		if n.clockFault.Load() {
 			return nil, ErrBusy
 		}
 	}
@@ -75,7 +81,7 @@ func jumpClocks(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error)
 		repair: func(context.Context) (err error) {
 			stop()
 			for _, n := range nodes {
-				err = errors.Join(err, n.resetClock())
+				err = errors.Join(err, n.setClockOffset(0))
 			}
 			return err
 		},

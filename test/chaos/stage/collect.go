@@ -140,11 +140,11 @@ func (s *Stage) unexpectedExits() []string {
 
 const readStateTimeout = time.Minute // applies per node, because replaying a long log takes time
 
-// readStoredState runs the node's own program to read its state at an index.
+// readStoredState runs the program that the node ran last, to read its state at an index.
 func (n *node) readStoredState(ctx context.Context, at uint64) (b autopsy.NodeState, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readStateTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, n.program, "--dir", n.dir, "--autopsy", strconv.FormatUint(at, 10))
+	cmd := exec.CommandContext(ctx, n.latestProcess().program.path, "--dir", n.dir, "--autopsy", strconv.FormatUint(at, 10))
 	out, err := cmd.Output()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {

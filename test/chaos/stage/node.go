@@ -19,6 +19,8 @@ import (
 // node is a node of the cluster, whether its process runs or not.
 type node struct {
 	stalledPID atomic.Int64 // the last process whose fsync was made to hang
+	clockFault atomic.Bool  // a fault has changed the wall clock
+	clockMu    sync.Mutex   // held while clockFile is written, because two faults may end at once
 
 	name            string
 	dir             string // data directory
@@ -30,7 +32,8 @@ type node struct {
 	zoneFile        string // contains the simulated DNS zone
 	host            string // the name or IP address that other nodes dial
 	machine         machine
-	program         string
+	programs        []program     // the node's processes run these in turn
+	clockSkew       time.Duration // how far the wall clock is off without a fault
 
 	mu        sync.Mutex
 	current   *process
@@ -43,6 +46,7 @@ type node struct {
 // process is a running or ended process of a node.
 type process struct {
 	*rig.Process
+	program      program
 	began        time.Time
 	outputOffset int64     // where the process's output begins in node.outputFile
 	exitExpected bool      // If set, the process's exit is not reported as an error. node.mu guards this field and the fields below.
@@ -67,7 +71,8 @@ func (n *node) start(args ...string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.sshAddress(), "--peer", n.machine.peerAddress()}, args...)...)
+	next := n.programs[len(n.processes)%len(n.programs)]
+	cmd := exec.Command(next.path, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.sshAddress(), "--peer", n.machine.peerAddress()}, args...)...)
 	if n.host != n.ip() {
 		cmd.Args = append(cmd.Args, "--advertise-peer", n.advertisedAddr())
 	}
@@ -81,7 +86,7 @@ func (n *node) start(args ...string) error {
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	n.current = &process{Process: started, began: time.Now(), outputOffset: at}
+	n.current = &process{Process: started, program: next, began: time.Now(), outputOffset: at}
 	n.processes = append(n.processes, n.current)
 	return nil
 }

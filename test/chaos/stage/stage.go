@@ -31,7 +31,9 @@ type Config struct {
 	Dir               string // directory for the nodes' data; only the Stage writes there
 	Logs              string // directory for the nodes' output, which is retained after the run
 	Program           string // path of the node program
+	PreviousProgram   string // path of the previous release's node program; empty if all nodes run Program
 	Nodes             int
+	ClockSkew         time.Duration        // the wall clocks are off by 0, +1, -1, +2, ... times this for the whole run
 	Loopback          bool                 // use loopback even if network namespaces are available
 	SmallDisks        bool                 // put the data on small file systems that can be filled
 	PowerFaults       bool                 // put the data on disks with simulated power failures, if available
@@ -130,7 +132,10 @@ func (s *Stage) createMachines() error {
 			name: name, dir: filepath.Join(s.cfg.Dir, name), outputFile: filepath.Join(s.cfg.Logs, name+".out"),
 			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), holdRequestFile: s.holdRequestFile(),
 			indexFile: filepath.Join(s.cfg.Dir, name+".indexes"), zoneFile: s.zoneFile(),
-			program: s.cfg.Program, spare: i >= s.cfg.Nodes,
+			programs: s.cfg.programs(i), clockSkew: s.cfg.clockSkew(i), spare: i >= s.cfg.Nodes,
+		}
+		if err := n.setClockOffset(0); err != nil {
+			return err
 		}
 		if err := os.MkdirAll(n.dir, 0o700); err != nil {
 			return err

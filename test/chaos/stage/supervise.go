@@ -151,7 +151,7 @@ func (s *Stage) ProcessLifetimes() []record.ProcessLifetime {
 	for _, n := range s.nodes {
 		n.mu.Lock()
 		for _, p := range n.processes {
-			life := record.ProcessLifetime{Node: n.name, From: p.began.Sub(s.cfg.Began)}
+			life := record.ProcessLifetime{Node: n.name, From: p.began.Sub(s.cfg.Began), Previous: p.program.previous}
 			if p.Ended() {
 				life.To, life.End = p.EndedAt().Sub(s.cfg.Began), cmp.Or(p.endedBy, "itself")
 			}

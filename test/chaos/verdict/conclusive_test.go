@@ -56,6 +56,29 @@ func TestRunIsInconclusiveWithoutRequiredFault(t *testing.T) {
 	}
 }
 
+func TestRunWithTwoReleasesIsInconclusiveUntilEachLedTheOther(t *testing.T) {
+	r := largeRun()
+	r.Samples = nil
+	r.Lifetimes = []record.ProcessLifetime{
+		{Node: "n1", To: secs(10), Previous: true}, {Node: "n1", From: secs(11)}, {Node: "n2"},
+	}
+	for _, step := range []struct {
+		at     float64
+		leader string
+		want   string
+	}{
+		{12, "n1", "the previous release never led"}, // n1 has been upgraded
+		{5, "n1", "the current release never led"},   // so far it has led only its own release
+		{6, "n2", ""},
+	} {
+		r.Samples = append(r.Samples, record.Sample{At: secs(step.at), Leader: step.leader})
+		err := CheckConclusive(r)
+		if (err == nil) != (step.want == "") || (err != nil && !strings.Contains(err.Error(), step.want)) {
+			t.Errorf("after %s led at %v s: %v, want %q", step.leader, step.at, err, step.want)
+		}
+	}
+}
+
 func TestRunIsInconclusiveIfFaultHadNoEffect(t *testing.T) {
 	r := largeRun()
 	r.Faults = append(r.Faults, record.Fault{Kind: "cut", What: "n3 | n1 n2", Node: []string{"n3"}, From: secs(55), To: secs(56)})

@@ -87,7 +87,7 @@ const (
 )
 
 // CheckConclusive returns an error if the run is inconclusive, because it had too little traffic, lacks a required
-// fault, or had faults without any effect.
+// fault, had faults without any effect, or did not mix its two releases.
 func CheckConclusive(run *record.Run) error {
 	run = withDefaults(run)
 	var posts, claims, denials, reads int
@@ -114,7 +114,7 @@ func CheckConclusive(run *record.Run) error {
 	want("names refused", denials, minRefusals)
 	want("returning owners", len(findNameReclaims(run)), minReclaims)
 	want("reads of names", reads, minReads)
-	errs = append(errs, CheckRequiredFaults(run))
+	errs = append(errs, CheckRequiredFaults(run), checkReleasesMixed(run))
 	for _, f := range run.Faults {
 		if !hadEffect(run, f) {
 			errs = append(errs, fmt.Errorf("the fault %s (%s) at %s had no visible effect", f.Kind, f.What, formatDuration(f.From)))

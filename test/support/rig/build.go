@@ -22,7 +22,12 @@ const Unoptimized = "-gcflags=moniker/...=-N -l -dwarf=false"
 // Build compiles a main package into an executable file, passing the flags to go build. The working directory must be
 // inside the module. The executable has no debug information, because including it doubles the link time.
 func Build(ctx context.Context, file, pkg string, flags ...string) error {
-	args := slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", file}, flags, []string{pkg})
+	return BuildIn(ctx, ".", file, pkg, flags...)
+}
+
+// BuildIn compiles a main package of the module that contains dir. Relative paths begin at dir.
+func BuildIn(ctx context.Context, dir, file, pkg string, flags ...string) error {
+	args := slices.Concat([]string{"build", "-C", dir, "-buildvcs=false", "-ldflags=-s", "-o", file}, flags, []string{pkg})
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
 	}
