@@ -100,6 +100,8 @@ type (
 	Status = survey.Status
 	// NodeStatus is the status of one node.
 	NodeStatus = survey.NodeStatus
+	// BackupFailure describes why a node's scheduled backups fail.
+	BackupFailure = peer.BackupFailure
 	// Slow describes the disk or network latency that is slowing a cluster down.
 	Slow = survey.Slow
 	// OtherClusters describes the foreign clusters that this node has detected. Each of them uses an address that

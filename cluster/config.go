@@ -43,6 +43,10 @@ type Config struct {
 	// Space measures the free space on the disk that holds the store and the archive. It may be nil.
 	Space func() store.Space
 
+	// BackupFailure returns why the node's scheduled backups fail, for its status report. It must not block, and may
+	// be nil.
+	BackupFailure func() (cause string, retryIn time.Duration)
+
 	Store  store.Store
 	Clock  Clock
 	Random func() uint64 // source of incarnation numbers

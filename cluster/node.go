@@ -63,6 +63,7 @@ type Node struct {
 	snapshots     *replica.SnapshotPacer
 	scrubber      *scrub.Scrubber
 	disk          *survey.DiskMonitor
+	backupFailure func() (cause string, retryIn time.Duration) // may be nil
 
 	// Communication with other nodes.
 	peers         *peer.Peers
@@ -115,6 +116,7 @@ func New(c Config) (*Node, error) {
 	n.view.DiskStall = n.diskStall
 	n.env.Log = n.view.LoggerWithNodeNames(c.Logger)
 	n.disk = survey.NewDiskMonitor(n.env, c.Space)
+	n.backupFailure = c.BackupFailure
 	n.configuration = raftguard.NewConfigurationGuard(c.Store.Log, c.Store.Snapshots, n.env.Log)
 	n.witness = integrity.NewWitness(c.Store.Stable, n.env.Log)
 
@@ -410,6 +412,9 @@ func (n *Node) localReport() peer.Report {
 		HasCAKey: authority != nil, HostKeys: host.Version, Archive: n.archiver.Report(), Unscrubbed: n.scrubber.Report(),
 	}
 	r.Disk, r.DiskStall = n.disk.Space(), n.diskStall()
+	if n.backupFailure != nil {
+		r.BackupFailure.Cause, r.BackupFailure.RetryIn = n.backupFailure()
+	}
 	r.Leader, _, _ = n.view.Leader()
 	r.ErasedBySize = n.erasedCounter.Get()
 	_, r.CA = n.port.Credentials()

@@ -38,6 +38,14 @@ type Report struct {
 	Disk         store.Space // the node's disk space
 	ErasedBySize ErasedBySize
 	DiskStall    time.Duration // how long the node's disk has been stalled; zero if it is not
+
+	BackupFailure BackupFailure
+}
+
+// BackupFailure describes why a node's scheduled backups fail. It is zero if they work, or if the node takes none.
+type BackupFailure struct {
+	Cause   string
+	RetryIn time.Duration // time until the next attempt; zero while an attempt is running
 }
 
 // ErasedBySize is a node's count of the messages that the cluster has erased to stay within the retention.bytes
@@ -99,7 +107,7 @@ func (a *Archive) serializeFields(x *wire.Coder) {
 const (
 	wantLong       byte   = 1    // payload of MsgReport, without which release 0.7.0 sends only the first four fields
 	maxWriteMicros uint64 = 60e6 // cap on the write latency that a node may report
-	maxReasonLen          = 512  // max bytes in Archive.Trouble and Archive.Waits
+	maxReasonLen          = 512  // max bytes in Archive.Trouble, Archive.Waits and BackupFailure.Cause
 	maxHealthLen          = 32   // max bytes in Report.Health
 )
 
@@ -130,6 +138,11 @@ func (r *Report) Code(x *wire.Coder) {
 	wire.Int(x, &r.Disk.Free)
 	wire.Int(x, &r.Disk.Copies)
 	wire.Int(x, &r.DiskStall)
+	if x.Reading() && (*wire.Decoder)(x).Left() == 0 { // a report of release 0.7.0 ends here
+		return
+	}
+	wire.String(x, &r.BackupFailure.Cause, maxReasonLen)
+	wire.Int(x, &r.BackupFailure.RetryIn)
 }
 
 // encode encodes the report, with its texts cut to their limits.
@@ -137,6 +150,7 @@ func (r Report) encode() []byte {
 	r.Release = r.Release[:min(len(r.Release), MaxRelease)]
 	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxReasonLen)]
 	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxReasonLen)]
+	r.BackupFailure.Cause = r.BackupFailure.Cause[:min(len(r.BackupFailure.Cause), maxReasonLen)]
 	return Encode(&r)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 	"moniker/transport"
 )
 
+// noBackupFailure is the encoding of a zero BackupFailure. Release 0.7.0 does not send it.
+const noBackupFailure = "\x00\x00"
+
 // Re-encoding a decoded report reproduces the input apart from trailing fields.
 func FuzzDecodeReport(f *testing.F) {
 	f.Add(Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x"}.encode())
@@ -24,7 +28,7 @@ func FuzzDecodeReport(f *testing.F) {
 		if err != nil || !lostRangesAgree(b, r) {
 			return
 		}
-		if !bytes.HasPrefix(b, r.encode()) {
+		if !bytes.HasPrefix(slices.Concat(b, []byte(noBackupFailure)), r.encode()) {
 			t.Errorf("%x is read and written as %x", b, r.encode())
 		}
 	})
@@ -54,14 +58,26 @@ func TestReportRoundTripsAndRejectsMalformedInput(t *testing.T) {
 	if got, err := decodeReport(append(encoded, 1, 2, 3)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("with a field of a later release: %+v, %v", got, err)
 	}
+	previous := len(encoded) - len(noBackupFailure)
+	if got, err := decodeReport(encoded[:previous]); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("from the previous release: %+v, %v", got, err)
+	}
 	for n := range encoded {
-		if _, err := decodeReport(encoded[:n]); err == nil {
+		if _, err := decodeReport(encoded[:n]); err == nil && n != previous {
 			t.Errorf("%d of %d bytes are accepted", n, len(encoded))
 		}
 	}
 	want.Leader = id.Node(make([]byte, 200))
 	if _, err := decodeReport(want.encode()); err == nil {
 		t.Error("a leader that is too long is accepted")
+	}
+}
+
+func TestLongCauseOfBackupFailureIsCut(t *testing.T) {
+	long := strings.Repeat("x", maxReasonLen+1)
+	got, err := decodeReport(Report{BackupFailure: BackupFailure{Cause: long}}.encode())
+	if err != nil || got.BackupFailure.Cause != long[:maxReasonLen] {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 
@@ -83,10 +99,10 @@ func TestReportWireFormatIsStable(t *testing.T) {
 			Stored: 11, Queued: 13, Trouble: "t", Waits: "w",
 		},
 		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Health: "s", ErasedBySize: ErasedBySize{Messages: 2, Last: 3},
-		Disk: store.Space{Size: 3, Free: 2, Copies: 1}, DiskStall: 4,
+		Disk: store.Space{Size: 3, Free: 2, Copies: 1}, DiskStall: 4, BackupFailure: BackupFailure{Cause: "c", RetryIn: 5},
 	}
 	if got, want := string(r.encode()), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
-		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"+"\x06\x04\x02"+"\x08"; got != want {
+		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"+"\x06\x04\x02"+"\x08"+"\x01c\x0a"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -49,7 +49,12 @@ type NodeStatus struct {
 	Archive *peer.Archive // nil if the node is unreachable or has no archive
 
 	DiskStall time.Duration // how long the node's disk has been stalled; zero if it is not, or if unknown
+
+	BackupFailure peer.BackupFailure // zero if unreachable
 }
+
+// BackupsFail reports whether the node's scheduled backups fail.
+func (s NodeStatus) BackupsFail() bool { return s.BackupFailure.Cause != "" }
 
 // ArchiveIsUnwell reports whether the node's archive has a gap or a hole, or cannot be written.
 func (s NodeStatus) ArchiveIsUnwell() bool {
@@ -127,7 +132,7 @@ func (s Status) VotersServing() (serving int) {
 }
 
 // Degraded returns the voters that are not serving, are lagging, have an unhealthy archive, or are low on disk space.
-// Such voters reduce the number of failures that the cluster can tolerate.
+// Such voters reduce the number of failures that the cluster can tolerate. Failing backups do not count.
 func (s Status) Degraded() (voters []NodeStatus) {
 	for _, n := range s.Nodes {
 		if n.Voter && (!n.Serves() || n.IsBehind() || n.ArchiveIsUnwell() || n.Disk.IsLow()) {

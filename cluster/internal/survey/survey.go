@@ -153,6 +153,7 @@ func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt
 		n.CA = r.CA
 		n.Disk = r.Disk
 		n.DiskStall = r.DiskStall
+		n.BackupFailure = r.BackupFailure
 		n.ErasedBySize = r.ErasedBySize
 		n.Stale = r.LostConfiguration != 0
 		if r.Health != incarnation.Serving.String() {
