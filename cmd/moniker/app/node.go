@@ -15,9 +15,11 @@ import (
 	"moniker/cmd/moniker/internal/backupset"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/nodebackup"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/recovery"
 	"moniker/cmd/moniker/internal/resources"
+	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -56,6 +58,8 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
 		Space:     func() store.Space { return resources.MeasureDataDirDisk(dir, resources.MeasureDisk) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "time to commit and apply a command of this node"),
+
+		BackupFailure: p.backupStats.ScheduleFailure,
 	})
 	if err != nil {
 		disk.Close()
@@ -70,6 +74,14 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		}
 	}
 	return n, nil
+}
+
+// newBackupService returns the node's backup service, and adds its metrics.
+func newBackupService(p nodeDeps, node *cluster.Node) nodebackup.Service {
+	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(p.backupStats.Values()) })
+	return nodebackup.New(node, nodebackup.Config{
+		DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
+	})
 }
 
 const levelPollInterval = time.Second

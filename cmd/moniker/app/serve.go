@@ -21,7 +21,6 @@ import (
 	"moniker/cmd/moniker/internal/cmdio"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/monitor"
-	"moniker/cmd/moniker/internal/nodebackup"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/internal/recovery"
@@ -50,7 +49,8 @@ type nodeDeps struct {
 	log             hclog.Logger // the node's logger; shorthand for out.Log
 	hints           []string     // addresses at which to look for other members
 
-	hostKeys *nodekeys.HostKeys
+	hostKeys    *nodekeys.HostKeys
+	backupStats *backupset.Stats
 }
 
 // Serve runs a node until ctx is done or the node must stop. It locks the data directory and tries every port first,
@@ -130,6 +130,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 	p := nodeDeps{
 		folder: f, network: network, clock: clock, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
+		backupStats: backupset.NewStats(f, clock.Now),
 	}
 	metricsListener, err := listenForMetrics(r)
 	if err != nil {
@@ -203,8 +204,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
-	backups := nodebackup.New(node, nodebackup.Config{DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
-	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
+	backups := newBackupService(p, node)
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().GapTolerantReader(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.CaughtUp(), PushURL: p.record.Push,

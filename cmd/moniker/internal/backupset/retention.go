@@ -2,6 +2,7 @@ package backupset
 
 import (
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,7 +57,7 @@ func (s *Schedule) readCoverage(ctx context.Context, e backupFile) (archival.Cov
 		return archival.Coverage{}, err
 	}
 	defer file.Close()
-	c, err := s.Read(ctx, file)
+	c, err := s.Read(ctx, io.TeeReader(file, &s.progress))
 	if err == nil {
 		s.coverages[e] = c
 	}

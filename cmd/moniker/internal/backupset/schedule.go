@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,8 +21,9 @@ import (
 
 const (
 	pollInterval       = time.Minute            // max time between checks of the directory and of the wall clock, which may jump
-	maxRetryDelay      = 15 * time.Minute       // max backoff after a failed backup
+	maxRetryDelay      = 15 * time.Minute       // max backoff after a backup has failed while it was written
 	backfillRetryDelay = 30 * time.Second       // retry delay while the archive is backfilling
+	maxBackfillWait    = time.Hour              // a longer wait for the backfill counts as a failure
 	abandonAfter       = 5 * time.Minute        // a temporary file that does not grow for this long is considered abandoned
 	maxJitter          = 5 * time.Second        // max random delay before retrying when another node is writing a backup
 	stopTimeout        = 500 * time.Millisecond // how long Run waits for an in-flight backup to delete its temporary file
@@ -54,6 +54,7 @@ type Schedule struct {
 	notBefore  time.Time                        // no backup starts before this time
 	lastGrowth map[backupFile]time.Time         // when each temporary file was first seen at its current size
 	coverages  map[backupFile]archival.Coverage // cached coverage of the backups that were read
+	progress   progress
 }
 
 // Run writes backups until ctx is done. If the worker goroutine is stuck in the file system, such as on a dead
@@ -64,7 +65,7 @@ func (s *Schedule) Run(ctx context.Context) {
 		defer close(ended)
 		s.loop(ctx)
 	}()
-	<-ctx.Done()
+	s.reportHangs(ctx)
 	select {
 	case <-ended:
 	case <-time.After(stopTimeout):
@@ -73,24 +74,28 @@ func (s *Schedule) Run(ctx context.Context) {
 
 func (s *Schedule) loop(ctx context.Context) {
 	s.coverages = map[backupFile]archival.Coverage{}
+	s.progress.record()
 	s.notBefore = time.Now().Add(s.startupDelay())
-	retry, backfilling := time.Duration(0), false
+	var retry time.Duration
+	var backfillingSince time.Time
 	for ctx.Err() == nil {
+		s.progress.record()
 		wait, err := s.backUpIfDue(ctx)
+		s.progress.pause()
+		backfilling := errors.Is(err, archival.ErrIncomplete)
+		if backfilling && backfillingSince.IsZero() {
+			backfillingSince = time.Now()
+			s.Log.Warn("a backup is due, and waits until the archive of this node is backfilled")
+		}
 		switch {
 		case err == nil:
-			retry, backfilling = 0, false
-		case errors.Is(err, archival.ErrIncomplete): // not counted as a failure, because the backfill finishes on its own
+			retry, backfillingSince = 0, time.Time{}
+		case backfilling && time.Since(backfillingSince) < maxBackfillWait: // a backfill usually finishes on its own
 			wait = min(backfillRetryDelay, s.Interval)
-			if !backfilling {
-				s.Log.Warn("a backup is due, and waits until the archive of this node is backfilled")
-			}
-			backfilling = true
 		case ctx.Err() == nil:
-			retry = min(max(2*retry, 10*time.Second), maxRetryDelay, s.Interval)
+			retry = min(max(2*retry, 10*time.Second), retryLimit(err), s.Interval)
 			wait = retry
-			s.Stats.RecordFailure()
-			s.Log.Error("the backup failed"+failureHint(err), "folder", s.Dir, "error", err, "retry_in", retry.String())
+			s.fail(err, retry)
 		}
 		select {
 		case <-time.After(wait):
@@ -108,23 +113,9 @@ func (s *Schedule) startupDelay() time.Duration {
 	l, _ := listBackups(s.Dir, s.Cluster, s.Now().Add(maxClockSkew))
 	if slices.ContainsFunc(l.unfinished, func(e backupFile) bool { return e.node == s.Node }) {
 		pause += min(maxRetryDelay, s.Interval)
-		s.Stats.RecordFailure()
-		s.Log.Error("the backup failed: the node ended in the middle of it. Check that it has enough memory", "folder", s.Dir)
+		s.fail(errCrashed, pause)
 	}
 	return pause
-}
-
-// failureHint returns advice to append to the log message for a failed backup, or "".
-func failureHint(err error) string {
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return ": create or mount the directory of --backup-dir"
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return ": if --backup-dir is a mount point, mount it. Otherwise let the node's user write to it, and under systemd keep it in /var/backups/moniker"
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return ": free some space for --backup-dir. Old backups are deleted only after a good one"
-	}
-	return ""
 }
 
 // backUpIfDue writes a backup if one is due and no other node is writing it. It returns the time to wait before the
@@ -151,14 +142,15 @@ func (s *Schedule) backUpIfDue(ctx context.Context) (wait time.Duration, err err
 	if wait > 0 || err != nil {
 		return wait, err
 	}
-	out := &checkedWriter{to: file, check: func() error { return errors.Join(ctx.Err(), s.CheckSpace()) }}
+	out := &checkedWriter{to: io.MultiWriter(file, &s.progress), check: func() error { return errors.Join(ctx.Err(), s.CheckSpace()) }}
 	coverage, err := s.Write(ctx, out)
+	if err == nil {
+		err = file.Commit()
+	}
 	if err != nil {
-		return 0, err
+		return 0, writeError{err}
 	}
-	if err := file.Commit(); err != nil {
-		return 0, err
-	}
+	s.Stats.clearScheduleFailure()
 	s.Log.Info("created a backup", "file", path, "bytes", out.written)
 	if len(coverage.Lacks()) > 0 {
 		s.Log.Warn("the backup lacks messages, as the archive does: see moniker admin status", "file", path)
@@ -194,6 +186,7 @@ func (s *Schedule) checkDue(ctx context.Context, ownTempFile string) (l listing,
 	s.lastGrowth = grown
 	switch age := now.Sub(l.newestTime()); {
 	case age < s.Interval:
+		s.Stats.clearScheduleFailure()
 		return l, min(s.Interval-max(age, 0), pollInterval), nil
 	case busy: // two nodes may both back off when they see each other's temporary file, so retry after a random delay
 		return l, 1 + rand.N(min(maxJitter, s.Interval)), nil

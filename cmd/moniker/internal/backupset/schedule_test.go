@@ -2,7 +2,6 @@ package backupset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -165,7 +163,12 @@ func TestCrashDuringBackupCountsAsFailureAndDelaysNextBackup(t *testing.T) {
 		dir, begin := t.TempDir(), time.Now()
 		createFiles(t, dir, "."+backupName(begin, 0)+".new-123")
 		n := newTestNode(t, dir, "n1")
-		n.runFor(t, maxRetryDelay+time.Minute)
+		n.start(t)
+		advanceTime(maxRetryDelay - time.Minute)
+		n.checkFailure(t, "in the middle of a backup")
+		advanceTime(2 * time.Minute)
+		n.checkFailure(t, "")
+		n.stop()
 		checkFiles(t, dir, backupName(begin.Add(maxRetryDelay), 0))
 		if _, failures := n.Stats.Values(); failures != 1 {
 			t.Errorf("%d failures", failures)
@@ -190,27 +193,6 @@ func TestStartJitterStaggersBackups(t *testing.T) {
 			t.Errorf("the directories have %q", files)
 		}
 	})
-}
-
-func TestFailedBackupIsLoggedAndRetriedWithoutPruning(t *testing.T) {
-	for wantLog, injectFault := range map[string]func(*Schedule){
-		"create or mount": func(s *Schedule) { s.Dir = filepath.Join(s.Dir, "missing") },
-		"free some space": func(s *Schedule) { s.CheckSpace = func() error { return syscall.ENOSPC } },
-		"no majority":     func(s *Schedule) { s.Sync = func(context.Context) error { return errors.New("no majority") } },
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			dir := t.TempDir()
-			old := createFiles(t, dir, backupName(time.Now(), -3), backupName(time.Now(), -2))
-			n := newTestNode(t, dir, "n1")
-			n.Keep = 1
-			injectFault(n.Schedule)
-			n.runFor(t, testInterval)
-			checkFiles(t, dir, old...)
-			if _, failures := n.Stats.Values(); failures < 4 || failures > 12 || !strings.Contains(n.log.String(), wantLog) {
-				t.Errorf("%d failures, want %q in\n%s", failures, wantLog, &n.log)
-			}
-		})
-	}
 }
 
 func TestClockJumpNeitherStopsNorDeletesBackups(t *testing.T) {

@@ -13,14 +13,21 @@ import (
 // clock or this node's clock is wrong.
 const maxClockSkew = time.Hour
 
-// Stats tracks the time of the latest successful backup and the number of failed backups. The time is persisted in
-// the node's data directory. Stats is safe for concurrent use.
+// Stats tracks the time of the latest successful backup, the number of failed backups, and why the schedule fails.
+// Only the time is persisted in the node's data directory. Stats is safe for concurrent use.
 type Stats struct {
 	dataDir  *folder.Folder
 	now      func() time.Time
 	last     atomic.Int64 // Unix time of the latest successful backup
 	failures atomic.Int64
 	writing  sync.Mutex // serializes writes to the last-backup file; readers do not acquire it
+
+	failing atomic.Pointer[scheduleFailure] // nil while the schedule works
+}
+
+type scheduleFailure struct {
+	cause   string
+	retryAt time.Time
 }
 
 // NewStats returns a Stats that is initialized with the last backup time stored in the data directory.
@@ -46,6 +53,24 @@ func (s *Stats) RecordSuccess(made time.Time) {
 
 // RecordFailure counts a backup that has failed.
 func (s *Stats) RecordFailure() { s.failures.Add(1) }
+
+// RecordScheduleFailure counts a scheduled backup that has failed, and marks the schedule as failing.
+func (s *Stats) RecordScheduleFailure(cause string, retryIn time.Duration) {
+	s.RecordFailure()
+	s.failing.Store(&scheduleFailure{cause: cause, retryAt: time.Now().Add(retryIn)})
+}
+
+func (s *Stats) clearScheduleFailure() { s.failing.Store(nil) }
+
+// ScheduleFailure returns why the schedule fails, or "" if it works, and the time until its next attempt. It never
+// blocks.
+func (s *Stats) ScheduleFailure() (cause string, retryIn time.Duration) {
+	f := s.failing.Load()
+	if f == nil {
+		return "", 0
+	}
+	return f.cause, max(time.Until(f.retryAt), 0)
+}
 
 // Values returns the Unix time of the latest successful backup, or 0 if there is none, and the number of failures. A
 // time more than maxClockSkew in the future is returned as 0, because it would silence the stale-backup alert.

@@ -170,7 +170,7 @@ func PushMetrics(c sshfront.Counts, enabled bool) []metrics.Metric {
 func BackupMetrics(last, failures int64) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node created or saw in --backup-dir; 0 if none", last),
-		counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'", failures),
+		counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'; a scheduled backup that hangs counts once a minute", failures),
 	}
 }
 

@@ -35,6 +35,7 @@ type Config struct {
 	Record  folder.Record
 	Release string // release version to write to the header of each backup
 	Now     func() time.Time
+	Stats   *backupset.Stats
 	Logger  hclog.Logger
 }
 
@@ -42,16 +43,12 @@ type Config struct {
 type Service struct {
 	config Config
 	node   *cluster.Node
-	stats  *backupset.Stats
 }
 
 // New returns the backup service of a node. It starts no goroutine.
 func New(node *cluster.Node, c Config) Service {
-	return Service{config: c, node: node, stats: backupset.NewStats(c.DataDir, c.Now)}
+	return Service{config: c, node: node}
 }
-
-// Counts returns the Unix time of the last successful backup and the number of failed backups.
-func (b Service) Counts() (last, failures int64) { return b.stats.Values() }
 
 func (b Service) header() backup.Header {
 	host := b.node.HostKeys()
@@ -88,12 +85,13 @@ func readArchiveCoverage(ctx context.Context, r io.Reader) (archival.Coverage, e
 	return b.Coverage, err
 }
 
-// RecordResult records the result of an `admin backup`.
+// RecordResult records the result of an `admin backup` for the metrics. The result does not affect `admin status`,
+// because the caller sees it, and it says nothing about --backup-dir.
 func (b Service) RecordResult(succeeded bool) {
 	if succeeded {
-		b.stats.RecordSuccess(b.config.Now())
+		b.config.Stats.RecordSuccess(b.config.Now())
 	} else {
-		b.stats.RecordFailure()
+		b.config.Stats.RecordFailure()
 	}
 }
 
@@ -106,6 +104,7 @@ func (b Service) RunSchedule(ctx context.Context) {
 	every, keep, err := config.BackupSchedule(r)
 	if err != nil {
 		log.Error("this node creates no backups", "error", err)
+		b.config.Stats.RecordScheduleFailure(err.Error(), 0)
 		return
 	}
 	select {
@@ -115,7 +114,7 @@ func (b Service) RunSchedule(ctx context.Context) {
 	}
 	(&backupset.Schedule{
 		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
-		Sync: b.catchUp, Write: b.writeWithArchive, Read: readArchiveCoverage, Now: b.config.Now, Stats: b.stats, Log: log,
+		Sync: b.catchUp, Write: b.writeWithArchive, Read: readArchiveCoverage, Now: b.config.Now, Stats: b.config.Stats, Log: log,
 		CheckSpace: func() error {
 			return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
 		},
