@@ -35,7 +35,9 @@ type statusJSON struct {
 	UpgradeBlockers []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
 	Bottleneck      *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // true if quorum is lost, logins are suspended, the data is not converted yet, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
+	Degraded bool `json:"degraded"` // true if quorum is lost, logins are suspended, the data is not converted yet, backups fail, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
+
+	OnlyBackupsFail bool `json:"only_backups_fail,omitempty"` // the cluster is degraded for no other reason than failing backups
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore
@@ -92,6 +94,8 @@ type nodeStatusJSON struct {
 	ErasedOverdue bool      `json:"erased_text_overdue,omitempty"`
 
 	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable or has no archive yet
+
+	BackupFailure backupFailureJSON `json:"backup_failure,omitzero"` // omitted unless the node's scheduled backups fail
 }
 
 type archiveJSON struct {
@@ -162,20 +166,17 @@ func (c *call) statusCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
 	cmd.Flags().BoolVar(&strict, "strict", false,
-		"like --check, but also exit with 6 if logins are suspended, or if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
+		"like --check, but also exit with 6 if logins are suspended or backups fail, or if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
 func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool) error {
 	if c.json {
-		j := statusToJSON(s)
-		j.LoginsSuspended = suspended
-		j.Degraded = j.Degraded || suspended
-		return c.showJSON(j)
+		return c.showJSON(statusToJSON(s, suspended))
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
-		formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
+		formatBackupFailures(s)+formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	if suspended {
 		fmt.Fprintln(c.Stdout, suspensionNotice)
@@ -195,7 +196,8 @@ func (c *call) unconvertedError(s cluster.Status) error {
 	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + problem + ".", Do: strings.TrimSpace(admissionLine(s))}
 }
 
-// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy.
+// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy and no backups
+// fail.
 func degradedError(s cluster.Status) error {
 	var problems []string
 	for _, n := range s.Degraded() {
@@ -216,6 +218,13 @@ func degradedError(s cluster.Status) error {
 			problems = append(problems, "the archive of "+n.Name+" "+archivetext.DescribeProblem(*n.Archive))
 		}
 	}
+	if failing := strings.Join(nodesWithFailingBackups(s), ", "); failing != "" {
+		problem := "backups fail on " + failing
+		if len(problems) == 0 {
+			problem = "only " + problem
+		}
+		problems = append(problems, problem)
+	}
 	if len(problems) == 0 {
 		return nil
 	}
@@ -225,6 +234,8 @@ func degradedError(s cluster.Status) error {
 // degradedHint returns the advice that `status --strict` prints for a degraded cluster.
 func degradedHint(s cluster.Status) string {
 	switch voters := s.Degraded(); {
+	case len(voters) == 0:
+		return "All voters are healthy, so this need not delay a restart or an upgrade."
 	case s.RefusesMessages:
 		return "New messages are refused. " + diskAdvice
 	case slices.ContainsFunc(voters, func(n cluster.NodeStatus) bool { return n.Archive != nil && len(n.Archive.Unfillable) > 0 }):
@@ -275,13 +286,15 @@ func lostVotersBlockingQuorum(s cluster.Status) (gone []string) {
 	return gone
 }
 
-func statusToJSON(s cluster.Status) statusJSON {
+func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 	possible, _, behind := s.Levels()
+	unhealthy := !s.Quorum || s.Level < fsm.Oldest || suspended || len(s.Degraded()) > 0
+	backupsFail := len(nodesWithFailingBackups(s)) > 0
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: !s.Quorum || s.Level < fsm.Oldest || len(s.Degraded()) > 0, RejectsMessages: s.RefusesMessages,
+		Degraded: unhealthy || backupsFail, OnlyBackupsFail: backupsFail && !unhealthy, RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {
@@ -305,6 +318,7 @@ func statusToJSON(s cluster.Status) statusJSON {
 			Release: nullString(n.Release), SupportedLevel: n.Knows, ClockAheadMillis: n.Ahead.Milliseconds(),
 			Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
+			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

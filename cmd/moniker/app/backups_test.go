@@ -1,6 +1,7 @@
 package app
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -49,6 +50,31 @@ func TestScheduledBackupsStartOnceBackupDirExists(t *testing.T) {
 	wantContains(t, out+errs, "The backup is complete", clusterID(t, c))
 }
 
+func TestStrictStatusReportsFailingBackupsOfAnotherNode(t *testing.T) {
+	t.Parallel()
+	n1 := newBootstrapConfig(t, "n1")
+	startAndWait(t, n1)
+	n2 := newJoinConfig(t, n1, "n2")
+	n2.BackupDir, n2.BackupEvery = filepath.Join(t.TempDir(), "backups"), "1s"
+	startAndWait(t, n2)
+	var out string
+	awaitStrictStatus := func(wantExit int, text string) {
+		t.Helper()
+		rig.Eventually(t, time.Minute, fmt.Sprintf("status --strict exits with %d and says %q", wantExit, text), func() bool {
+			var exit int
+			var errs string
+			exit, out, errs = runMoniker(t, "admin", "--dir", n1.Dir, "status", "--strict")
+			return exit == wantExit && strings.Contains(errs, text)
+		})
+	}
+	awaitStrictStatus(cli.Degraded, "only backups fail on n2.")
+	wantContains(t, out, "Backups fail on n2: ", n2.BackupDir, "create or mount")
+	if err := os.Mkdir(n2.BackupDir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	awaitStrictStatus(cli.Done, "")
+}
+
 func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 	t.Parallel()
 	c := newBootstrapConfig(t, "n1")
@@ -62,6 +88,9 @@ func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 	})
 	if last, failures := backupMetrics(t, c); last != "0" || failures != "1" {
 		t.Errorf("after a failure: last backup %s, %s failures", last, failures)
+	}
+	if status := mustRunAdmin(t, c, "status"); strings.Contains(status, "Backups fail") {
+		t.Errorf("a backup by hand affects the status:\n%s", status)
 	}
 	mustRunAdmin(t, c, "backup", "--to", filepath.Join(t.TempDir(), "backup"))
 	wantContains(t, mustRunAdmin(t, c, "audit", "--last", "1"), " done ")

@@ -22,7 +22,7 @@ const (
 	NoLeader = 3 // no leader or no running node; nothing was changed
 	Unknown  = 4 // the command may or may not have been applied
 	Removed  = 5 // the node was removed from its cluster and should not be restarted
-	Degraded = 6 // the cluster has a quorum, but a voter is down, lagging or otherwise unhealthy
+	Degraded = 6 // the cluster has a quorum, but backups fail, or a voter is down, lagging or otherwise unhealthy
 )
 
 // Error is a user-facing error with an exit status and an optional hint.

@@ -260,7 +260,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Backups keep failing on the node at {{ $labels.instance }}.
-          description: Its log shows why.
+          description: moniker admin status and the node's log show why.
           runbook: backup.md#back-up
 
       # A failed push is retried about once a minute. The short window ignores one 429 in five minutes, which is
