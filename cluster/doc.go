@@ -68,7 +68,8 @@
 //   - The apply goroutine waits for readers in View, which must only copy. A slow reader delays this node's users. On
 //     the leader it delays all commands after 8 more entries, and cluster time stops after 1 s.
 //   - The batcher waits for a majority until the leadership ends.
-//   - A lease renewal waits 1 s for a connection to the leader, and then retries.
+//   - A lease renewal waits 1 s for a connection to the leader, and then retries. The leader holds it for up to
+//     250 ms, so that the renewals of all nodes share an entry.
 //   - Propose and Read wait until their context ends, which is after 5 s for admin commands.
 //   - The writer of a connection to another node waits up to 5 s, and then closes the connection.
 //

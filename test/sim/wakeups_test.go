@@ -56,12 +56,12 @@ func TestIdleNodeRenewsOnTime(t *testing.T) {
 			return n.startedRaft.LastIndex() - before
 		}
 		time.Sleep(5 * time.Second)
-		if got := entriesIn(68 * time.Second); got != 20 {
-			t.Errorf("%d renewals, want one every 3.4 s", got)
+		if got := entriesIn(7 * ttl); got != 21 {
+			t.Errorf("%d renewals, want three in each TTL", got)
 		}
 		for range 3 {
 			setDurationSetting(t, n, setting.LeaseTTL, time.Minute)
-			time.Sleep(5300 * time.Millisecond)
+			c.Await("the last renewal is overdue by the shorter TTL", func() bool { return entriesIn(5300*time.Millisecond) == 0 })
 			before := n.startedRaft.LastIndex()
 			setDurationSetting(t, n, setting.LeaseTTL, ttl)
 			time.Sleep(100 * time.Millisecond)

@@ -26,6 +26,7 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 		switch e.Kind {
 		case turn.LeaderStarted:
 			r.stream.Rewind()
+			r.resendUnappliedRenewal()
 			r.wake.Notify()
 		case turn.NodeUp, turn.NodeDown:
 			r.wake.Notify()

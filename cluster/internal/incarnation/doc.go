@@ -18,6 +18,12 @@
 //   - Once an Attach command may have been applied for a session, the session's last command in the stream is the
 //     command that ends the session.
 //
+// # Rounds
+//
+// All nodes renew at the multiples of a third of the TTL in cluster time, which each node estimates from the last entry
+// that it has applied. A wrong estimate costs log entries and nothing else, because the boot clock bounds the time
+// between two renewals.
+//
 // # Health
 //
 // A dedicated goroutine evaluates the health ten times a second, or once a second while the node serves and no timeout

@@ -19,7 +19,8 @@ import (
 const (
 	maxPendingRenewals = 64                     // max number of unapplied renewals whose send time is tracked
 	sweepInterval      = 2 * time.Second        // time between two sweeps for stray sessions
-	stepInterval       = 100 * time.Millisecond // Run waits for a multiple of this, so that close deadlines share one wake-up
+	stepInterval       = 100 * time.Millisecond // background work waits for a multiple of this, so that close deadlines share one wake-up
+	roundTolerance     = 500 * time.Millisecond // a regular renewal that is sent this long before a round counts for that round
 )
 
 // Hooks connect a Renewer to other components. They must not block.
@@ -60,7 +61,8 @@ type Renewer struct {
 	sentAt        map[uint64]time.Duration // when each unapplied renewal was first sent, on the boot clock
 	confirmedAt   time.Duration            // when the newest applied renewal or command was first sent, on the boot clock
 	renewedAt     time.Duration            // when a renewal was last sent, on the boot clock
-	sweptAt       time.Duration            // when the last sweep ran, on the boot clock; only the Run goroutine uses this field and the next
+	nextRound     time.Duration            // when the next regular renewal is due, in cluster time; only the Run goroutine uses this field and the next two
+	sweptAt       time.Duration            // when the last sweep ran, on the boot clock
 	straySweeps   int                      // consecutive sweeps in which the state listed more sessions than this node has
 }
 
@@ -132,8 +134,7 @@ func (r *Renewer) Run(ctx context.Context) {
 		case <-r.wake:
 		case <-timer.C:
 		}
-		wait := r.registerOrRenew(ctx)
-		timer.Reset((wait + stepInterval - 1).Truncate(stepInterval))
+		timer.Reset(r.registerOrRenew(ctx))
 	}
 }
 
@@ -187,6 +188,7 @@ func (r *Renewer) registerOrRenew(ctx context.Context) time.Duration {
 	case status.live && status.newest == r.incarnation && !r.live:
 		r.markLiveLocked(now)
 		r.mu.Unlock()
+		r.nextRound = roundAfter(r.machine.EstimateTime(), status.ttl)
 		r.onIncarnationLive(status.newest)
 		return stepInterval
 	case status.live && status.newest == r.incarnation:
@@ -232,22 +234,34 @@ func (r *Renewer) markLiveLocked(now time.Duration) {
 	r.renewedAt = now
 }
 
-// renewIfDue sends a renewal once a third of the TTL has passed since the previous renewal, and every second while
-// the latest renewal is unapplied. It sends extra renewals to carry read positions. It returns the delay until the next
-// call.
+// roundAfter returns when the first round of renewals after the cluster time t begins. Rounds begin at the multiples
+// of a third of the TTL, so that the renewals of all nodes reach the leader together and can share a log entry.
+func roundAfter(t, ttl time.Duration) time.Duration {
+	interval := ttl / fsm.RenewalsPerTTL
+	return t.Truncate(interval) + interval
+}
+
+// renewIfDue sends a renewal in each round, and every second while the latest renewal is unapplied. It does not wait
+// for a round that is more than stepInterval late on the boot clock, because cluster time can pause. It sends extra
+// renewals to carry read positions. It returns the delay until the next call.
 func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.Duration) time.Duration {
 	r.sweepStraySessions(status, now)
 	r.mu.Lock()
 	inFlight, since := r.counter > status.counter, now-r.renewedAt
 	r.mu.Unlock()
-	interval := status.ttl / fsm.RenewalsPerTTL
+	interval, clusterTime := status.ttl/fsm.RenewalsPerTTL, r.machine.EstimateTime()
 	var renewals [][]fsm.Position
+	var dueIn time.Duration
 	if inFlight {
-		interval = min(interval, r.timing.AdjustTimeout(base.ProgressTimeout))
+		dueIn = min(interval, r.timing.AdjustTimeout(base.ProgressTimeout)) - since
 	} else {
+		dueIn = min(r.nextRound-clusterTime, interval+stepInterval-since)
 		renewals = r.reads.nextBatches(status.newest, interval, now)
 	}
-	if len(renewals) == 0 && (r.renewRequested.Swap(false) || since >= interval) {
+	if dueIn <= 0 {
+		r.nextRound = roundAfter(clusterTime+roundTolerance, status.ttl)
+	}
+	if len(renewals) == 0 && (r.renewRequested.Swap(false) || dueIn <= 0) {
 		renewals = append(renewals, nil)
 	}
 	for _, reads := range renewals {
@@ -258,7 +272,19 @@ func (r *Renewer) renewIfDue(ctx context.Context, status leaseStatus, now time.D
 	if inFlight || len(renewals) > 0 {
 		return stepInterval
 	}
-	return min(interval-since, r.reads.nextCollection(interval)-now, r.sweptAt+sweepInterval-now)
+	background := min(r.reads.nextCollection(interval), r.sweptAt+sweepInterval) - now
+	return min(dueIn, (background + stepInterval - 1).Truncate(stepInterval))
+}
+
+// resendUnappliedRenewal makes Run renew the lease if a renewal is unapplied, because the previous leader may have
+// lost it.
+func (r *Renewer) resendUnappliedRenewal() {
+	r.mu.Lock()
+	unapplied := len(r.sentAt) > 0
+	r.mu.Unlock()
+	if unapplied {
+		r.RenewSoon()
+	}
 }
 
 // recordSentRenewal records that a renewal is sent, and returns its counter.

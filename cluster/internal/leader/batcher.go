@@ -41,6 +41,7 @@ type batcher struct {
 	urgentBytes  int
 	queueBytes   int
 	renewQueued  bool // the urgent queue contains a lease renewal
+	hold         renewalHold
 	submitted    uint64
 	finished     uint64
 	changed      chan struct{} // closed when the next entry is finished
@@ -138,6 +139,7 @@ func (b *batcher) isEstablished() bool {
 // enqueue queues proposals for the next entries. Urgent proposals are submitted first. If the queue is full,
 // proposals are dropped, and their stream resends them.
 func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
+	mayWait := renews && !carriesReadPositions(bundle[0])
 	b.mu.Lock()
 	into := &b.queue
 	bytes := &b.queueBytes
@@ -154,26 +156,30 @@ func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 		*bytes += len(p)
 		*into = append(*into, p)
 		b.renewQueued = b.renewQueued || renews
+		if mayWait {
+			b.hold.add(b.clock.Mono())
+		}
 	}
 	b.mu.Unlock()
 	b.wake.Notify()
 }
 
-// submitLoop submits entries to raft until leadership ends. It never delays an entry to collect more commands.
-// Batches form anyway, because commands accumulate while earlier entries are in flight.
+// submitLoop submits entries to raft until leadership ends. It delays only renewals (see renewalHold). Other commands
+// form batches anyway, because they accumulate while earlier entries are in flight.
 func (b *batcher) submitLoop(ctx context.Context) error {
-	ticker := time.NewTicker(base.IdleInterval)
-	defer ticker.Stop()
+	timer := time.NewTimer(base.IdleInterval)
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-b.wake:
-		case <-ticker.C:
+		case <-timer.C:
 		}
 		for {
 			now := b.clusterTime.advance(b.clock.Mono(), b.isStalled())
 			if !b.hasWork(now) {
+				timer.Reset(b.idleTime(now))
 				break
 			}
 			select {
@@ -184,7 +190,7 @@ func (b *batcher) submitLoop(ctx context.Context) error {
 			count, body, tick, ok := b.nextEntry(now)
 			if !ok { // the batcher was quiesced in the meantime
 				<-b.slots
-				break
+				continue
 			}
 			b.awaiting <- inFlightEntry{b.submit(count, body), tick}
 		}
@@ -200,11 +206,36 @@ func (b *batcher) hasWork(now id.Time) bool {
 	case b.quiesced:
 		return false
 	case len(b.queue)+len(b.urgent) > 0:
-		return true
+		return b.holdLeftLocked(sum, now) <= 0
 	case b.isTickDueLocked(sum, now):
 		return true
 	}
 	return sum.NeedsTimestamps && b.submitted == b.finished && b.clock.Mono()-b.lastSubmit >= stampInterval
+}
+
+// holdLeftLocked returns how much longer the queued commands may wait. It is not positive unless all of them are
+// renewals that may wait.
+func (b *batcher) holdLeftLocked(sum replica.Summary, now id.Time) time.Duration {
+	if len(b.queue)+len(b.urgent) > b.hold.count {
+		return 0
+	}
+	return b.hold.left(sum, now, b.clock.Mono())
+}
+
+// idleTime returns how long the batcher may sleep when it has no work. It wakes at the state's next deadline, which
+// makes up for the time by which a hold has extended a dead node's lease.
+func (b *batcher) idleTime(now id.Time) time.Duration {
+	sum := b.summary()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	idle := base.IdleInterval
+	if b.hold.count > 0 && !b.quiesced {
+		idle = min(idle, b.holdLeftLocked(sum, now))
+	}
+	if sum.HasDeadline && sum.NextDeadline > now {
+		idle = base.Duration(min(base.ClusterDuration(idle), sum.NextDeadline.Sub(now)))
+	}
+	return max(idle, base.RetryInterval) // a deadline comes no nearer while cluster time pauses
 }
 
 // isTickDueLocked reports whether a Tick should be proposed. That is the case if a lease or another deadline in the
@@ -235,6 +266,7 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 		return from
 	}
 	b.urgent = fill(b.urgent, &b.urgentBytes)
+	b.hold = renewalHold{}
 	if len(b.urgent) == 0 {
 		b.renewQueued = false
 		b.queue = fill(b.queue, &b.queueBytes)

@@ -82,6 +82,9 @@ type Summary struct {
 	HasDeadline     bool
 	NeedsTimestamps bool // the leader must commit timestamps even when idle; see fsm.State.Restless
 
+	LiveLeases int           // number of nodes whose incarnation is live
+	LeaseTTL   time.Duration // the lease.ttl setting
+
 	LastErasureIndex id.Index      // index of the latest entry that erased or replaced text; zero if there is none
 	EraseWithin      time.Duration // the erase.within setting; zero below feature level 3
 }
@@ -109,6 +112,14 @@ func (m *Machine) View(f func(*fsm.State)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	f(m.state)
+}
+
+// EstimateTime returns the state's cluster time plus the local time that has passed since it last advanced. The
+// estimate lags by the time that the entry took to be applied here, and it can go backwards.
+func (m *Machine) EstimateTime() time.Duration {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return base.Duration(m.state.Time().Sub(0)) + m.env.Clock.Boot() - m.lastStamp
 }
 
 // Image returns an image of the state. It takes microseconds.
@@ -233,6 +244,7 @@ func (m *Machine) updateSummaryLocked() {
 	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), NeedsTimestamps: s.Restless()}
 	sum.NextDeadline, sum.HasDeadline = s.Due()
 	sum.LastErasureIndex, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
+	sum.LiveLeases, sum.LeaseTTL = len(m.lastSeen.nodes), base.Duration(s.Settings().Span(setting.LeaseTTL))
 	m.summary.Store(&sum)
 }
 
