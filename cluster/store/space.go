@@ -12,9 +12,9 @@ const (
 
 // Space describes a node's disk, in bytes. The zero value represents an unknown disk, which is never low or full.
 //
-// The methods of Space define the free-space thresholds. As a disk fills, it is first reported as low. Next, backups
-// stop. Then the disk counts as full, and finally the archive stops growing. The remaining space is for purging and
-// for raft, because a node halts if raft cannot write.
+// The methods of Space define the free-space thresholds. As a disk fills, it is first reported as low, and scheduled
+// backups stop. Next, uploads stop. Then the disk counts as full, and finally the archive stops growing. The remaining
+// space is for purging and for raft, because a node halts if raft cannot write.
 type Space struct {
 	Size, Free int64
 	Copies     int64 // space needed to rewrite raft.db and take snapshots; see the function Copies
@@ -29,11 +29,15 @@ func (s Space) margin() int64 { return min(s.Size/4, maxMargin) }
 func (s Space) Reserve() int64 { return s.Copies + s.margin() }
 
 // IsLow reports whether an operator should free some disk space. A full disk is also low.
-func (s Space) IsLow() bool { return s.Free < s.Reserve()+min(s.Size/5, maxLowSpaceMargin) }
+func (s Space) IsLow() bool { return s.Free < s.LeftByBackups() }
 
-// LeftByBackups returns the number of bytes that backups must leave free. It exceeds the reserve, so that a backup
-// never causes messages to be rejected.
-func (s Space) LeftByBackups() int64 { return s.Reserve() + s.margin()/4 }
+// LeftByBackups returns the number of bytes that scheduled backups must leave free. Backups stay on the disk, so they
+// must not use the space that gives an operator time to react before messages are rejected.
+func (s Space) LeftByBackups() int64 { return s.Reserve() + min(s.Size/5, maxLowSpaceMargin) }
+
+// LeftByUploads returns the number of bytes that the temporary file of an upload must leave free. It exceeds the
+// reserve, so that an upload never causes messages to be rejected.
+func (s Space) LeftByUploads() int64 { return s.Reserve() + s.margin()/4 }
 
 // IsFull reports whether only the reserve is left.
 func (s Space) IsFull() bool { return s.Free < s.Reserve() }

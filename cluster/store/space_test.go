@@ -10,12 +10,12 @@ import (
 )
 
 func TestLowSpaceThresholdsTriggerInSameOrderOnAnyDiskSize(t *testing.T) {
-	type stage struct{ low, noBackups, full, noArchive bool }
-	want := []stage{{}, {low: true}, {low: true, noBackups: true}, {true, true, true, false}, {true, true, true, true}}
+	type stage struct{ low, noBackups, noUploads, full, noArchive bool }
+	want := []stage{{}, {low: true, noBackups: true}, {true, true, true, false, false}, {true, true, true, true, false}, {true, true, true, true, true}}
 	for _, size := range []int64{64 << 20, 1e9, 5e9, 250e9, 16e12} {
 		var got []stage
 		for s := (Space{Size: size, Free: min(size, 3e9), Copies: 10e6}); s.Free > s.Copies; s.Free -= 1e6 {
-			got = append(got, stage{s.IsLow(), s.Free < s.LeftByBackups(), s.IsFull(), s.ForArchive() == 0})
+			got = append(got, stage{s.IsLow(), s.Free < s.LeftByBackups(), s.Free < s.LeftByUploads(), s.IsFull(), s.ForArchive() == 0})
 		}
 		got = slices.Compact(got)
 		if !slices.Equal(got, want) {
@@ -26,7 +26,7 @@ func TestLowSpaceThresholdsTriggerInSameOrderOnAnyDiskSize(t *testing.T) {
 
 func TestUnknownDiskSizeImposesNoLimits(t *testing.T) {
 	var s Space
-	if s.IsLow() || s.IsFull() || s.LeftByBackups() != 0 || s.ForArchive() != -1 {
+	if s.IsLow() || s.IsFull() || s.LeftByBackups() != 0 || s.LeftByUploads() != 0 || s.ForArchive() != -1 {
 		t.Error("the zero value is short of space")
 	}
 }

@@ -7,7 +7,7 @@
 //
 // The schedule starts once the node serves, after a random delay of up to 2 minutes. While the archive is backfilling,
 // the schedule retries every 30 seconds and counts no failure for an hour. A scheduled backup to the node's own disk
-// fails rather than use the node's reserve. Scheduled backups appear in the log, but not in the audit trail.
+// fails rather than make that disk low on space. Scheduled backups appear in the log, but not in the audit trail.
 //
 // A backup taken with --without-archive does not count for moniker_last_backup_timestamp_seconds. A cluster that is
 // restored from it starts with the loss of the older messages accepted.

@@ -10,7 +10,7 @@ import (
 // amount reserved for the node.
 func (b Service) CreateSpool() (admin.Spool, error) {
 	f := b.config.DataDir
-	return newGuardedSpool(f, func() error { return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), f.Dir()) })
+	return newGuardedSpool(f, func() error { return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByUploads(), f.Dir()) })
 }
 
 // newGuardedSpool creates a temporary file in the data directory. A write fails if check returns an error.
