@@ -21,6 +21,8 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
+const unchangedFileHint = "No backup was saved, and an earlier file of that name is unchanged."
+
 // saveBackup runs `admin backup` and writes the backup to the --to file or to standard output. It returns once the
 // backup is on disk. target is the file, pipe or terminal to which s.Out writes.
 func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Streams, target io.Writer) (exit int, err error) {
@@ -33,7 +35,7 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 		return saveBackupToStdout(ctx, dir, call, s, target)
 	}
 	failed := func(err error) error {
-		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), cli.Reason(err))
+		return cli.Failf(unchangedFileHint, "cannot write %s: %s.", cli.Path(to), cli.Reason(err))
 	}
 	if !signal.Ignored(syscall.SIGHUP) { // cancel on SIGHUP, except under nohup, so that a closed terminal leaves no partial file
 		var stop func()
@@ -45,6 +47,9 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 		return 0, failed(err)
 	}
 	defer file.Discard()
+	if err := checkReplaceable(ctx, dir, to, s.Err); err != nil { // after Create, which has refused links, devices and pipes
+		return 0, err
+	}
 	call.Width = 0
 	exit, saveErr, err := receiveBackup(ctx, dir, call, file, file.Commit, s.Err, s.Err)
 	if saveErr != nil {
