@@ -163,6 +163,7 @@ func serveWithFlags(ctx context.Context, c config.Config, s Streams, token strin
 	}
 	if fd == 0 {
 		c.ReadSecretsFromEnv()
+		c.DefaultBackupDir = config.Getenv(config.DefaultBackupDirVariable)
 	} else {
 		c.Stderr = nil // the demo that started this node reads the log file instead
 		var stop func()

@@ -65,6 +65,7 @@ type Options struct {
 // in that file are ignored, so that the previous release can still read it.
 type Further struct {
 	BackupDir   string `json:"backup_dir,omitempty"`   // directory for scheduled backups; empty disables them
+	BackupsOff  bool   `json:"backups_off,omitempty"`  // --backup-dir was "off", so the package's default does not apply
 	BackupEvery string `json:"backup_every,omitempty"` // interval between backups, as given to --backup-every; empty means the default
 	BackupKeep  string `json:"backup_keep,omitempty"`  // number of backups to retain, as given to --backup-keep; empty means the default
 

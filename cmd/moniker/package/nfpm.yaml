@@ -25,6 +25,7 @@ contents:
   - {src: linux/moniker.service, dst: /usr/lib/systemd/system/moniker.service, packager: rpm, file_info: *public}
   - {src: linux/moniker-webhook@.service, dst: /lib/systemd/system/moniker-webhook@.service, packager: deb, file_info: *public}
   - {src: linux/moniker-webhook@.service, dst: /usr/lib/systemd/system/moniker-webhook@.service, packager: rpm, file_info: *public}
+  # Every operator edits this file, so dpkg stops an upgrade with a question if it changes. Defaults go into the unit.
   - {src: linux/moniker.default, dst: /etc/default/moniker, type: "config|noreplace", file_info: {mode: 0600}}
   - {src: "${FILES}/man/", dst: /usr/share/man/man1, type: tree, expand: true}
   - {src: "${FILES}/moniker.bash", dst: /usr/share/bash-completion/completions/moniker, expand: true}

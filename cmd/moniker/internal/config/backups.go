@@ -19,6 +19,10 @@ const (
 	defaultBackupKeep  = "7"
 )
 
+// DefaultBackupDirVariable is the environment variable in which the package's unit passes Config.DefaultBackupDir.
+// MONIKER_BACKUP_DIR cannot do that, because it would override the directory that a single server remembers.
+const DefaultBackupDirVariable = "DEFAULT_MONIKER_BACKUP_DIR"
+
 // backupDirTimeout is how long a starting node waits for each lookup of its backup directory.
 const backupDirTimeout = time.Second
 
@@ -54,6 +58,15 @@ func checkBackupDir(backupDir, dataDir string) error {
 	}
 	return cmdio.UsageError("--backup-dir is in the node's data directory, "+cli.Path(dataDir)+".",
 		"That directory is emptied before a restore. Choose one outside of it, best on another disk.")
+}
+
+// backupDirOrDefault returns the backup directory of r, or the default if the operator has made no choice. It ignores
+// an invalid default, because a default must not keep a node from starting.
+func (c Config) backupDirOrDefault(r folder.Record) string {
+	if r.BackupDir != "" || r.BackupsOff || checkBackupDir(c.DefaultBackupDir, c.Dir) != nil {
+		return r.BackupDir
+	}
+	return c.DefaultBackupDir
 }
 
 func checkBackupIntervalFlag(flag, value string) error {

@@ -31,3 +31,41 @@ func TestBackupDirInsideDataDirIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultBackupDirYieldsToEveryChoice(t *testing.T) {
+	standard, share := filepath.Join(t.TempDir(), "backups"), filepath.Join(t.TempDir(), "share")
+	single := Config{Dir: t.TempDir(), Name: "n1", Init: true, DefaultBackupDir: standard}
+	member := single
+	member.Init, member.Peers, member.SecretText = false, "a:1,b:1,c:1", "a secret"
+	var saved folder.Record
+	for i, start := range []struct {
+		config      Config
+		given, want string
+	}{
+		{single, "", standard},
+		{single, share, share},
+		{single, "", share},
+		{single, offValue, ""},
+		{single, "", ""},
+		{single, standard, standard},
+		{member, share, share},
+		{member, "", standard}, // a start with --peers remembers nothing
+		{member, offValue, ""},
+		{member, "", standard},
+	} {
+		start.config.BackupDir = start.given
+		r, err := start.config.Merge(saved, true)
+		if err != nil || r.BackupDir != start.want {
+			t.Fatalf("start %d backs up to %q, want %q: %v", i, r.BackupDir, start.want, err)
+		}
+		saved = r
+	}
+}
+
+func TestDefaultBackupDirInsideDataDirIsIgnored(t *testing.T) {
+	dir := t.TempDir()
+	c := Config{Dir: dir, Name: "n1", Init: true, DefaultBackupDir: filepath.Join(dir, "backups")}
+	if r, err := c.Merge(folder.Record{}, false); err != nil || r.BackupDir != "" {
+		t.Errorf("it backs up to %q: %v", r.BackupDir, err)
+	}
+}

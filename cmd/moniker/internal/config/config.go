@@ -42,6 +42,9 @@ type Config struct {
 	Token         func() (transport.JoinToken, error)
 	Hangup        <-chan os.Signal // each signal reopens the log file; may be nil
 
+	// DefaultBackupDir is the directory for scheduled backups if --backup-dir is neither given nor saved. It may be empty.
+	DefaultBackupDir string
+
 	// The node writes to Stdout and Stderr synchronously, so they must not block. See nodelog.AsyncWriter.
 	Stdout io.Writer // receives messages for the operator; may be nil
 	Stderr io.Writer // receives a copy of the log; may be nil
@@ -100,6 +103,7 @@ func (c Config) Merge(prev folder.Record, hasRecord bool) (folder.Record, error)
 	if err := checkBackupDir(r.BackupDir, c.Dir); err != nil {
 		return r, err
 	}
+	r.BackupDir = c.backupDirOrDefault(r)
 	if hasRecord && prev.Node != "" && r.Name != prev.Name {
 		advice := "Start it as " + prev.Name + ", or use another data directory: --dir OTHER\n" +
 			"If you have just restored it, repeat the restore into an empty directory with --name " + r.Name

@@ -141,6 +141,9 @@ func (c Config) ApplyOptions(r folder.Record) folder.Record {
 			*o.saved = abs
 		}
 	}
+	if c.BackupDir != "" {
+		r.BackupsOff = c.BackupDir == offValue
+	}
 	r.Push = strings.TrimRight(r.Push, "/")
 	if r.LogFormat == "text" {
 		r.LogFormat = ""

@@ -51,6 +51,7 @@ func (c Config) recordWithPeersDefaults(prev folder.Record) folder.Record {
 	for _, o := range persistentOptions(new(Config), &r) {
 		*o.saved = ""
 	}
+	r.BackupsOff = false
 	r = c.ApplyOptions(r)
 	r.Name = cmp.Or(r.Name, prev.Name, NodeNameFromHost(HostName()))
 	r.SSH = cmp.Or(r.SSH, defaultSSH)
