@@ -133,6 +133,7 @@ func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {
 	job := startJobServer(t)
 	createKey, script, verify := offSiteScripts(t)
 	script = replaceInScript(t, script, "/var/backups/moniker", "backups")
+	script = replaceInScript(t, script, "sudo -u moniker ", "") // .ci/boot runs the script with the package's user
 	script = replaceInScript(t, script, "vault:", "vault/")
 
 	job.run("mkdir backups vault\n"+createKey).Want(t, exitOK)
