@@ -67,7 +67,8 @@
 // current nodes, and the current clients against the release's nodes. The tests in drafts_test.go carry unsent text
 // from one version to the other. scripts_test.go runs scripts through `ssh -tt`, expect and a Go client against both.
 // The tests in rollcall_test.go ask a current node for the roll of a call that the release's nodes took, and run a Go
-// bot that is built from the release.
+// bot that is built from the release. In rollback_test.go, the release opens the log, the votes and the witnessed
+// indexes of current nodes.
 //
 // The tests in upgrade_access_test.go upgrade, roll back and raise a team with retired and misfiled keys, a cluster
 // with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every key logs
