@@ -240,6 +240,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.archiver.MonitorBackpressure(ctx, others, n.seats.Backpressure.SetReason) },
 		func() { n.authorizer.Run(ctx) },
 		func() { n.trans.Run(ctx) },
+		func() { n.timeouts.Run(ctx) },
 		func() { n.failover.Run(ctx) },
 		func() { n.failover.RunAsOutgoingVoter(ctx) },
 		func() { n.leadership.Run(ctx) },
@@ -374,12 +375,12 @@ func (n *Node) onLeaderChanged() {
 	n.failover.OnLeaderChanged()
 	n.forwarder.OnLeaderChanged()
 	n.renewer.OnLeaderChanged()
-	n.timeouts.Update()
+	n.timeouts.Wake()
 }
 
 // onPeersMeasured is called after each round of measurements.
 func (n *Node) onPeersMeasured() {
-	n.timeouts.Update()
+	n.timeouts.Wake()
 	n.handover.TransferIfDiskSlow()
 	if n.survey.SawFullDisk() {
 		n.archiver.TriggerBackpressureCheck()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -98,7 +97,7 @@ func (w *Watcher) maybeCampaign(ctx context.Context) time.Duration {
 	term := w.view.Term()
 	leader, self, known := w.view.Leader()
 	if !known || self || !w.view.HasVote(w.env.Self) {
-		return w.heartbeatTimeout()
+		return timing.FastTimeout // raft's timeout may be much longer now than under the next leader
 	}
 	lastContact := w.view.Raft().LastContact()
 	own, reason := w.assessLeader(ctx, term)
@@ -162,7 +161,7 @@ func (w *Watcher) assessLeader(ctx context.Context, term uint64) (own leaderAsse
 		return leaderAssessment{}, ""
 	}
 	own = leaderAssessment{suspects: true, voter: w.env.Self, fitness: w.localFitness(term)}
-	own.logTerm, own.logIndex = lastEntry(r)
+	own.logTerm, own.logIndex = raftguard.LastEntry(r)
 	return own, reason
 }
 
@@ -216,18 +215,4 @@ func (w *Watcher) isFollowerInTerm(term uint64) bool {
 // heartbeatTimeout returns raft's current heartbeat timeout, which is longer in a slow cluster.
 func (w *Watcher) heartbeatTimeout() time.Duration {
 	return w.view.Raft().ReloadableConfig().HeartbeatTimeout
-}
-
-// lastEntry returns the term and index of the last entry in raft's log or snapshot. It uses Stats because that is the
-// only way to get the term without reading the disk.
-func lastEntry(r *raft.Raft) (term, index uint64) {
-	stats := r.Stats()
-	number := func(key string) uint64 {
-		n, _ := strconv.ParseUint(stats[key], 10, 64)
-		return n
-	}
-	if number("last_log_index") >= number("last_snapshot_index") {
-		return number("last_log_term"), number("last_log_index")
-	}
-	return number("last_snapshot_term"), number("last_snapshot_index")
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/raftguard"
 	"moniker/fsm/id"
 )
 
@@ -52,7 +53,7 @@ func (w *Watcher) isBlockingElection(candidate raft.RequestPreVoteRequest) bool 
 	if w.view.HasVote(w.env.Self) || time.Since(r.LastContact()) < w.timing.AdjustTimeout(outgoingVoterDelay) {
 		return false
 	}
-	term, index := lastEntry(r)
+	term, index := raftguard.LastEntry(r)
 	own := leaderAssessment{logTerm: term, logIndex: index}
 	return compareLogs(own, leaderAssessment{logTerm: candidate.LastLogTerm, logIndex: candidate.LastLogIndex}) > 0
 }

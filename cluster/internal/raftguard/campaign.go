@@ -35,16 +35,27 @@ func (t *Transport) Campaign(ctx context.Context, confirm func() bool) bool {
 	}
 }
 
-// rejectCompetingPreVote rejects rpc if it is a pre-vote request that arrives while this node runs an election
-// started by TimeoutNow. It reports whether it rejected rpc. Raft itself would grant the pre-vote, because a
-// candidate knows no leader. The requesting node would then split the vote or start a higher term.
-func (in *inbox) rejectCompetingPreVote(rpc raft.RPC) bool {
-	req, asks := rpc.Command.(*raft.RequestPreVoteRequest)
-	if !asks || !time.Now().Before(in.campaignDeadline) {
-		return false
+// latePreVoteDelay is how long the response to a pre-vote waits if its term has already begun.
+const latePreVoteDelay = 50 * time.Millisecond
+
+// answerPreVote responds to a pre-vote request for the given term. Raft grants a pre-vote during an election, because
+// it knows no leader. The requesting node would then split the vote or start a higher term. There are two guards:
+//
+//   - While this node runs an election started by TimeoutNow, it refuses.
+//   - If the term has already begun, the response waits, so that the request for a vote in that term arrives first
+//     and ends the candidacy. A refusal would cost a timeout if that request was lost.
+func (in *inbox) answerPreVote(ctx context.Context, rpc raft.RPC, term uint64) {
+	if time.Now().Before(in.campaignDeadline) {
+		rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}, nil)
+		return
 	}
-	rpc.Respond(&raft.RequestPreVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: req.Term}, nil)
-	return true
+	answer := in.deliverAndWait(ctx, rpc)
+	respond := func() { rpc.Respond(answer.Response, answer.Error) }
+	if term == in.term() { // read only now, because raft may have been storing the term when the request arrived
+		time.AfterFunc(latePreVoteDelay, respond)
+	} else {
+		respond()
+	}
 }
 
 // MayLead reports whether this node may campaign and lead, which is false while its disk is stalled or its raft

@@ -34,6 +34,8 @@
 //	readdressing.go   A follower's Server is read without a lock while an address change replaces it
 //	                  (updateLastAppended).
 //	campaign.go       No API starts an election, and TimeoutNow turns any node into a candidate (timeoutNow).
+//	campaign.go       A pre-vote is granted during an election, which splits the vote (requestPreVote).
+//	timeouts.go       Timeouts are fixed, however slow the cluster is and however many elections fail.
 //	start.go          NewRaft panics on a full disk and on a gap in the log.
 //
 // The guards for how raft writes its log and its vote are in package store.

@@ -18,6 +18,7 @@ type inbox struct {
 	raft           chan raft.RPC
 	localWork      chan func()               // functions that must run while no network request is being delivered
 	applied        func() uint64             // returns the index of the last entry that raft has passed to the state machine
+	term           func() uint64             // this node's current term
 	servers        func() []raft.Server      // raft's newest configuration
 	timedOutLeader func() raft.ServerAddress // see view.View.TimedOutLeader
 	halt           func(error)               // stops the node, which cancels run's context
@@ -46,7 +47,9 @@ func (in *inbox) run(ctx context.Context) {
 		case rpc := <-in.network:
 			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 				receiving.Go(func() { in.receiveSnapshot(ctx, rpc, received) })
-			} else if !in.rejectCompetingPreVote(rpc) {
+			} else if req, ok := rpc.Command.(*raft.RequestPreVoteRequest); ok {
+				in.answerPreVote(ctx, rpc, req.Term)
+			} else {
 				in.deliver(ctx, rpc)
 			}
 		}

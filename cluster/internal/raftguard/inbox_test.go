@@ -49,6 +49,7 @@ func newFollower(t *testing.T) *follower {
 	f.inbox = &inbox{
 		network: f.network, raft: make(chan raft.RPC), localWork: make(chan func()), log: hclog.NewNullLogger(),
 		timedOutLeader: func() raft.ServerAddress { return "" }, timing: timing.New(), snapshots: newSnapshotLock(),
+		term:    func() uint64 { return f.raft.CurrentTerm() },
 		applied: func() uint64 { return f.raft.AppliedIndex() },
 		servers: func() []raft.Server { return f.raft.GetConfiguration().Configuration().Servers },
 	}

@@ -85,33 +85,3 @@ func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, s store.Store,
 	}()
 	return raft.NewRaft(c, machine, log, s.Stable, s.Snapshots, trans)
 }
-
-// TimeoutTuner adapts raft's timeouts to the measured latency of the cluster.
-type TimeoutTuner struct {
-	raft    *raft.Raft
-	initial raft.ReloadableConfig // raft's settings at startup, which suit a fast cluster
-	timing  *timing.Timing
-	log     hclog.Logger
-}
-
-// NewTimeoutTuner returns a TimeoutTuner for a raft instance that has just started.
-func NewTimeoutTuner(r *raft.Raft, t *timing.Timing, log hclog.Logger) *TimeoutTuner {
-	return &TimeoutTuner{raft: r, initial: r.ReloadableConfig(), timing: t, log: log}
-}
-
-// Update adjusts raft's timeouts to the measured latency. A leader continues to send heartbeats as often as in a fast
-// cluster, because a follower has short timeouts until it has measured the cluster itself.
-func (t *TimeoutTuner) Update() {
-	old := t.raft.ReloadableConfig()
-	c := old
-	c.HeartbeatTimeout, c.ElectionTimeout = t.initial.HeartbeatTimeout, t.timing.AdjustTimeout(t.initial.ElectionTimeout)
-	if t.raft.State() != raft.Leader {
-		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.ContactTimeout())
-	}
-	if c == old {
-		return
-	}
-	if err := t.raft.ReloadConfig(c); err != nil {
-		t.log.Warn("raft's time-outs could not be changed", "why", err)
-	}
-}

@@ -72,7 +72,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		inbox: &inbox{
 			network: net.Consumer(), raft: make(chan raft.RPC), localWork: make(chan func()), servers: v.Servers, log: log,
 			timedOutLeader: v.TimedOutLeader, halt: env.Halt, timing: speed, snapshots: newSnapshotLock(),
-			applied: func() uint64 { return v.Raft().AppliedIndex() },
+			term: v.Term, applied: func() uint64 { return v.Raft().AppliedIndex() },
 		},
 	}
 	t.notifier = newCommitNotifier(v.CommitIndex, func(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) {

@@ -7,7 +7,7 @@
 //
 // The inputs are the median of the last nine writes and the shortest of the last nine round trips, so a brief stall
 // does not lengthen the timeouts. Leaders and followers wait for each other at least half as long as an election may
-// take.
+// take. If stalls make elections fail, raftguard.TimeoutTuner lengthens raft's timeouts further.
 //
 // # Invariants
 //
