@@ -142,7 +142,7 @@ func (s Store) checkInventory() (inventory, error) {
 func (c inventory) describeLoss() string {
 	base := c.snapshotEnd().index
 	lost := func(from, to uint64) string {
-		return fmt.Sprintf("entries %d to %d are in neither the log nor a snapshot that can be read", from, to)
+		return fmt.Sprintf("entries %d to %d are in neither raft.db nor a snapshot that can be read", from, to)
 	}
 	switch reach := max(base, c.last); {
 	case c.last > base && c.contiguousFrom > base+1:

@@ -22,7 +22,7 @@ func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
 		c.Await("it serves", n.IsServing)
 		n.Crash()
 		c.must(os.RemoveAll(filepath.Join(n.Dir(), "snapshots")))
-		if err := n.TryStart(); err == nil || !strings.Contains(err.Error(), "are in neither the log nor a snapshot") {
+		if err := n.TryStart(); err == nil || !strings.Contains(err.Error(), "are in neither raft.db nor a snapshot") {
 			t.Errorf("%v", err)
 		}
 	})

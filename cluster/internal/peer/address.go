@@ -13,6 +13,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/store"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/wire"
@@ -236,7 +237,7 @@ func ReadPerNodeValues(stable raft.StableStore, key string, decodeValue func(id.
 		decodeValue(id.Node(d.String(MaxFingerprint)), d)
 	}
 	if d.Err() != nil {
-		return fmt.Errorf("read what this node knows of other nodes: %w", d.Err())
+		return &store.Error{What: fmt.Sprintf("raft.db is damaged: %s: %v", key, d.Err()), Do: store.JoinAnew, Err: d.Err()}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,8 +12,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/store"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/wire"
 	"moniker/transport"
 )
 
@@ -77,4 +80,15 @@ func TestDialToDeadCachedIPTimesOutQuickly(t *testing.T) {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+func TestDamagedValuesAreRefusedWithAdvice(t *testing.T) {
+	stable := raft.NewInmemStore()
+	if err := stable.Set([]byte(addressesKey), []byte("\x7fcut")); err != nil {
+		t.Fatal(err)
+	}
+	err := ReadPerNodeValues(stable, addressesKey, func(id.Node, *wire.Decoder) {})
+	if e, ok := errors.AsType[*store.Error](err); !ok || !strings.HasPrefix(e.What, "raft.db is damaged") || e.Do != store.JoinAnew {
+		t.Errorf("the refusal is %#v", err)
+	}
 }
