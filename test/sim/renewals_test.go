@@ -163,14 +163,16 @@ func TestHeldRenewalOfDeadNodeExpiresOnTime(t *testing.T) {
 		if !leader.nickHeldCondition("alice")() {
 			t.Error("the lease has ended early")
 		}
-		time.Sleep(270 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond)
+		leader.c.must(leader.Do(fsm.SetMotd{Text: "the leader reads its clock just before the deadline"}))
+		time.Sleep(70 * time.Millisecond)
 		if leader.nickHeldCondition("alice")() {
 			t.Error("the lease has outlasted its TTL and the hold")
 		}
 	})
 }
 
-// Cluster time stands still without a leader, so the next round comes late.
+// A new leader continues cluster time from the last entry, so the next round comes late.
 func TestRenewalDoesNotWaitForPausedClusterTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -181,8 +183,11 @@ func TestRenewalDoesNotWaitForPausedClusterTime(t *testing.T) {
 		time.Sleep(renewalInterval)
 		sleepIntoRound(leader, 3*time.Second)
 		before := leaseOf(n, n)
-		leader.Crash() // the next leader continues from the round's entry
-		time.Sleep(renewalInterval - 3*time.Second + 120*time.Millisecond)
+		late := time.Now().Add(renewalInterval - 3*time.Second + 370*time.Millisecond) // a step and a hold
+		c.must(leader.Lead(t.Context(), n.ID))
+		time.Sleep(50 * time.Millisecond)
+		c.must(n.Do(fsm.SetMotd{Text: "the nodes learn the new leader's time"}))
+		time.Sleep(time.Until(late))
 		if got := leaseOf(n, n); got.Counter == before.Counter {
 			t.Errorf("the lease was not renewed: %+v", got)
 		}
