@@ -101,6 +101,11 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		p := run(t, d.env, "hello from the README\n", args[0], append([]string{"-T"}, args[1:]...)...)
 		p.Want(t, 0)
 		return "ssh"
+	case strings.HasPrefix(l, "moniker admin status --json | jq "):
+		rig.RequireTools(t, "jq")
+		_, filter, _ := strings.Cut(l, "|")
+		run(t, d.env, d.mustAdmin(t, "status", "--json").Out, "sh", "-c", filter).Want(t, 0, "true")
+		return "script"
 	case strings.HasPrefix(l, "git log "):
 		runCommitMessageCommand(t, d, l)
 		return "script"
