@@ -12,12 +12,12 @@ import (
 	"moniker/cluster/internal/timing"
 )
 
-// Each term without a leader adds backoffPerTerm to the timeouts, up to maxElectionBackoff. The measured latency
+// Each term without a leader adds backoffPerTerm to the timeouts, up to maxBackoffTerms times. The measured latency
 // ignores writes that stall, and an election needs three writes on each voter, so it could otherwise time out again and
 // again. A candidate reads its timeout before it begins a term, so the first retry comes as soon as in a fast cluster.
 const (
-	backoffPerTerm     = 2 * time.Second
-	maxElectionBackoff = 4 * time.Second
+	backoffPerTerm  = 2 * time.Second
+	maxBackoffTerms = 2
 )
 
 // termPollInterval is how often a node without a leader checks its term, because raft does not announce a new one.
@@ -47,7 +47,7 @@ func (t *TimeoutTuner) Run(ctx context.Context) {
 		if t.hasLeader() {
 			t.update(0)
 		} else {
-			t.update(min(time.Duration(t.leaderlessTerms())*backoffPerTerm, maxElectionBackoff))
+			t.update(time.Duration(min(t.leaderlessTerms(), maxBackoffTerms)) * backoffPerTerm)
 			poll = time.After(termPollInterval)
 		}
 		select {
@@ -77,7 +77,7 @@ func (t *TimeoutTuner) leaderlessTerms() uint64 {
 func (t *TimeoutTuner) update(backoff time.Duration) {
 	old := t.raft.ReloadableConfig()
 	c := old
-	c.ElectionTimeout = max(t.timing.AdjustTimeout(t.initial.ElectionTimeout), backoff)
+	c.ElectionTimeout = max(t.initial.ElectionTimeout, t.timing.VotingTimeout(), backoff)
 	c.HeartbeatTimeout = t.initial.HeartbeatTimeout
 	if t.raft.State() != raft.Leader {
 		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.ContactTimeout(), backoff)

@@ -17,6 +17,7 @@ const (
 	SlowThreshold = 100 * time.Millisecond // a disk write or round trip that takes at least this long counts as slow
 
 	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms and two votes
+	votingSteps        = 6 // those of the steps that come after the pre-vote
 	maxElection        = 10 * time.Second
 	minHandoverSpeedup = 4 // a leader hands over only if a majority is this many times faster than its own disk
 )
@@ -25,6 +26,7 @@ const (
 // concurrent use.
 type Timing struct {
 	election atomic.Int64 // how long an election may take, a time.Duration; zero if the cluster is fast
+	voting   atomic.Int64 // how long the part of it after the pre-vote may take, a time.Duration
 
 	mu     sync.Mutex
 	writes sampleWindow // recent write latencies of this node's disk
@@ -136,6 +138,7 @@ func (t *Timing) UpdateTimeouts(self id.Node, voters []id.Node) {
 		d = 0
 	}
 	t.election.Store(int64(d))
+	t.voting.Store(int64(min(votingSteps*step, maxElection)))
 }
 
 // replicationLatency estimates how long it takes to send an entry to the peer and have it stored. It uses the minimum
@@ -179,6 +182,10 @@ func (t *Timing) votersByLatencyLocked(self id.Node, voters []id.Node) []id.Node
 func (t *Timing) AdjustTimeout(limit time.Duration) time.Duration {
 	return max(limit, time.Duration(t.election.Load()))
 }
+
+// VotingTimeout returns how long a candidate must wait for its votes. Raft restarts its timer after the pre-vote. A
+// longer timeout would delay the next attempt, because a candidate also waits this long if it is refused.
+func (t *Timing) VotingTimeout() time.Duration { return time.Duration(t.voting.Load()) }
 
 // ContactTimeout returns how long a leader and its followers may go without hearing from each other. It returns zero
 // if the cluster is fast.

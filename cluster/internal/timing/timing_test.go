@@ -40,6 +40,17 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 	}
 }
 
+func TestCandidateWaitsForSixWrites(t *testing.T) {
+	for write, want := range map[time.Duration]time.Duration{time.Second: 6 * time.Second, 4 * time.Second: maxElection} {
+		p := New()
+		p.RecordWrite(write)
+		p.UpdateTimeouts("me", []id.Node{"me"})
+		if got := p.VotingTimeout(); got != want {
+			t.Errorf("with writes of %v, a candidate waits %v, want %v", write, got, want)
+		}
+	}
+}
+
 func TestNodeWithUnknownDiskLatencyIsNotChosenAsFasterLeader(t *testing.T) {
 	for _, measured := range []bool{false, true} {
 		p := New()
