@@ -24,8 +24,8 @@
 //   - Raft configurations agree (configuration.go). Raft on each node uses the newest configuration in that node's
 //     log or snapshot, and all nodes have the same configuration at each committed index.
 //   - Raft's last index does not stay below its applied index (indexes.go).
-//   - A healthy majority starts at most three terms in 20 s, even if some writes take 1 s. After all faults are
-//     repaired, the leader is a voter (elections.go).
+//   - A healthy majority elects at most three leaders in 20 s. It is without a leader for at most 5 s, or 25 s if some
+//     writes take 1 s. After all faults are repaired, the leader is a voter (elections.go).
 //   - `status --strict` does not keep passing while a voter accepts no command (status.go).
 //   - After all faults are repaired and the clients have left, every replica has the same state and no nickname is
 //     held (recovery.go).
@@ -36,8 +36,8 @@
 // A seed fails at once if it violates an invariant of safety or progress. Other findings occur in rare runs of a
 // correct cluster:
 //
-//   - A majority starts too many terms, or porcupine gives up. The test fails if one of these happens in more than 2 of
-//     24 seeds, or in more than about one seed in 40 of a large run.
+//   - Porcupine gives up. The test fails if this happens in more than 2 of 24 seeds, or in more than about one seed in
+//     40 of a large run.
 //   - A run has too little activity. This fails only the fixed seeds, 1 to 24.
 //
 // # Faults

@@ -8,22 +8,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A healthy majority may start at most maxTerms terms within stablePeriodLength. This allows for two split votes and
-// one leadership transfer, for example by a leader that detects that its disk is slow.
-//
-// A rare run exceeds the bound without a bug, if a bare majority has uneven disks and the writes of its votes stall in
-// term after term (docs/raft.md, "Limits"). The test therefore judges the share of such runs.
+// A healthy majority may elect at most maxLeaders leaders within stablePeriodLength. This allows for leadership
+// transfers, for example by a leader that detects that its disk is slow.
 const (
 	stablePeriodLength = 20 * time.Second
-	maxTerms           = 3
+	maxLeaders         = 3
 )
 
-// StablePeriod is a period of stablePeriodLength in which a majority was healthy and no fault started or ended.
+// A healthy majority may be without a leader for leaderlessTimeout plus leaderlessWrites times the highest write
+// latency in it, which is at most 25 s. leaderlessTimeout allows for two split votes. The bound is a time, because no
+// number of terms is certain to elect a leader if writes stall at random.
+const (
+	leaderlessTimeout = 5 * time.Second
+	leaderlessWrites  = 20
+)
+
+// StablePeriod is a period of at least stablePeriodLength in which a majority was healthy and no fault started or
+// ended.
 type StablePeriod struct {
-	At       time.Duration
-	Terms    uint64 // number of terms that started during the period
-	Majority string
-	Faults   string // persistent faults that were active during the period
+	At                time.Duration
+	Leaders           int           // number of terms that began during the period and had a leader
+	Leaderless, Limit time.Duration // total time without a leader, and its limit
+	Majority          string
+	Faults            string // persistent faults that were active during the period
 }
 
 // Recovery records which node was the leader after all faults had ended.
@@ -38,12 +45,13 @@ func (r Recovery) isLeaderVoter() bool {
 	return slices.ContainsFunc(r.Servers, func(s raft.Server) bool { return s.ID == r.ID && s.Suffrage == raft.Voter })
 }
 
-// checkElections checks that a healthy majority has few elections, and that a voter leads a healed cluster.
+// checkElections checks that a healthy majority has few and short elections, and that a voter leads a healed cluster.
 func checkElections(h *History) (found []Finding) {
 	for _, c := range h.StablePeriods {
-		if c.Terms > maxTerms {
-			found = append(found, Finding{Checker: "elections", Class: ManyTerms, Message: fmt.Sprintf("%s are healthy since %.3fs, but begin %d terms in %v; faults that stay: %s",
-				c.Majority, c.At.Seconds(), c.Terms, stablePeriodLength, c.Faults)})
+		if c.Leaders > maxLeaders || c.Leaderless > c.Limit {
+			found = append(found, Finding{Checker: "elections", Message: fmt.Sprintf(
+				"%s are healthy since %.3fs, but elect %d leaders and have none for %v, want at most %d and %v; faults that stay: %s",
+				c.Majority, c.At.Seconds(), c.Leaders, c.Leaderless, maxLeaders, c.Limit, c.Faults)})
 		}
 	}
 	for _, recovery := range h.Recoveries {
@@ -55,20 +63,48 @@ func checkElections(h *History) (found []Finding) {
 	return found
 }
 
-// countElections counts the terms that start within stablePeriodLength and records them as a StablePeriod. It first
-// waits for pending leadership transfers and role changes.
+// countElections watches the healthy hosts for stablePeriodLength, and then until an election in progress has ended
+// or is overdue. It records the result as a StablePeriod. It first waits for pending leadership transfers and role
+// changes.
 func (w *testCluster) countElections() {
+	const step = 10 * time.Millisecond
 	w.background.Wait()
 	w.awaitMembership()
 	working := w.healthyHosts()
-	period := StablePeriod{At: w.rec.now(), Majority: formatHostNames(working), Faults: w.describePersistentFaults()}
+	period := StablePeriod{
+		At: w.rec.now(), Limit: leaderlessTimeout + leaderlessWrites*min(w.slowestWrite, maxQuorumWriteLatency),
+		Majority: formatHostNames(working), Faults: w.describePersistentFaults(),
+	}
 	w.rec.annotate("the elections of %s are counted", period.Majority)
-	before := newestTerm(working)
-	pause(stablePeriodLength)
-	period.Terms = newestTerm(working) - before
+	counted := newestTerm(working)
+	for period.Leaderless <= period.Limit {
+		term, led := newestLedTerm(working)
+		if term > counted {
+			counted = term
+			period.Leaders++
+		}
+		if !led {
+			period.Leaderless += step
+		} else if w.rec.now()-period.At >= stablePeriodLength {
+			break
+		}
+		pause(step)
+	}
 	if w.isMajority(w.healthyHosts()) {
 		w.stablePeriods = append(w.stablePeriods, period)
 	}
+}
+
+// newestLedTerm returns the newest term in which one of the hosts leads or follows a leader right now. ok is false if
+// none of them does.
+func newestLedTerm(hosts []*hostNode) (term uint64, ok bool) {
+	for _, h := range hosts {
+		r := h.Inspector().Raft
+		if leader, _ := r.LeaderWithID(); leader != "" && (r.State() == raft.Leader || r.State() == raft.Follower) {
+			term, ok = max(term, r.CurrentTerm()), true
+		}
+	}
+	return term, ok
 }
 
 func newestTerm(hosts []*hostNode) (term uint64) {

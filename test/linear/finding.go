@@ -23,7 +23,6 @@ type Class byte
 // A correct cluster never produces a Violation. It produces the other classes in rare runs.
 const (
 	Violation    Class = iota // an invariant of safety or progress is violated
-	ManyTerms                 // a healthy majority started more than maxTerms terms
 	Undecided                 // porcupine gave up, so the result for a nickname is unknown
 	Inconclusive              // the run had too little activity
 )

@@ -2,7 +2,6 @@ package linear
 
 import (
 	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -67,31 +66,14 @@ func (c Class) failsSeed(seed uint64) bool {
 	return c == Violation || (seed <= numFixedSeeds && c == Inconclusive)
 }
 
-// maxRareSeeds returns how many of n seeds may have too many terms, and how many may be undecided.
+// checkUndecided returns an error if more of n seeds are undecided than chance explains.
 //
-// Each happens to at most one seed in 250 without a bug. Three of 24 seeds then have the same finding once in 8,000
-// runs.
-func maxRareSeeds(n int) int { return min((n+1)/2, 2+n/40) }
-
-// tally collects the seeds that have a finding of each class.
-type tally map[Class][]uint64
-
-func (y tally) add(seed uint64, found []Finding) {
-	for _, f := range found {
-		if !slices.Contains(y[f.Class], seed) {
-			y[f.Class] = append(y[f.Class], seed)
-		}
+// That happens to at most one seed in 250 without a bug. Three of 24 seeds are then undecided once in 8,000 runs.
+func checkUndecided(seeds []uint64, n int) error {
+	if allowed := min((n+1)/2, 2+n/40); len(seeds) > allowed {
+		return fmt.Errorf("%d of %d seeds could not be decided, want at most %d: %v", len(seeds), n, allowed, seeds)
 	}
-}
-
-// checkShares returns an error if more of n seeds have a rare finding than chance explains.
-func (y tally) checkShares(n int) (err error) {
-	for class, what := range map[Class]string{ManyTerms: "had too many terms", Undecided: "could not be decided"} {
-		if seeds := y[class]; len(seeds) > maxRareSeeds(n) {
-			err = errors.Join(err, fmt.Errorf("%d of %d seeds %s, want at most %d: %v", len(seeds), n, what, maxRareSeeds(n), seeds))
-		}
-	}
-	return err
+	return nil
 }
 
 func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
@@ -99,7 +81,7 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 	var mu sync.Mutex
 	var sum Activity
 	var clean, done int
-	seeds := tally{}
+	var undecided []uint64
 	began := time.Now()
 	t.Run("all", func(t *testing.T) {
 		for seed := *firstSeed; seed < *firstSeed+uint64(*seedCount); seed++ {
@@ -120,7 +102,9 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				sum.Add(h.Activity)
-				seeds.add(seed, found)
+				if slices.ContainsFunc(found, func(f Finding) bool { return f.Class == Undecided }) {
+					undecided = append(undecided, seed)
+				}
 				if len(found) == 0 {
 					clean++
 				}
@@ -131,7 +115,7 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 			})
 		}
 	})
-	if err := seeds.checkShares(*seedCount); err != nil {
+	if err := checkUndecided(undecided, *seedCount); err != nil {
 		t.Error(err)
 	}
 	t.Logf("%d of %d seeds without findings, %.0f a minute: %v", clean, *seedCount, float64(*seedCount)/time.Since(began).Minutes(), sum)
@@ -139,7 +123,7 @@ func TestInvariantsHoldAcrossRandomSeeds(t *testing.T) {
 
 func TestFreshSeedFailsAloneOnlyForViolation(t *testing.T) {
 	for class, want := range map[Class]struct{ fixed, fresh bool }{
-		Violation: {true, true}, ManyTerms: {false, false}, Inconclusive: {true, false}, Undecided: {false, false},
+		Violation: {true, true}, Inconclusive: {true, false}, Undecided: {false, false},
 	} {
 		if fixed, fresh := class.failsSeed(numFixedSeeds), class.failsSeed(numFixedSeeds+1); fixed != want.fixed || fresh != want.fresh {
 			t.Errorf("class %d fails a fixed seed: %t, a fresh seed: %t; want %+v", class, fixed, fresh, want)
@@ -147,21 +131,21 @@ func TestFreshSeedFailsAloneOnlyForViolation(t *testing.T) {
 	}
 }
 
-func TestRareFindingsFailAboveTheirShare(t *testing.T) {
-	for _, class := range []Class{ManyTerms, Undecided} {
-		for n, allowed := range map[int]uint64{1: 1, 2: 1, 24: 2, 500: 14} {
-			seeds := tally{}
-			for seed := range allowed {
-				seeds.add(seed, []Finding{{Class: class}, {Class: class}, {Class: Inconclusive}})
-			}
-			if err := seeds.checkShares(n); err != nil {
-				t.Error(err)
-			}
-			seeds.add(allowed, []Finding{{Class: class}})
-			if seeds.checkShares(n) == nil {
-				t.Errorf("%d of %d seeds of class %d pass", allowed+1, n, class)
-			}
+func TestUndecidedSeedsFailAboveTheirShare(t *testing.T) {
+	for n, allowed := range map[int]int{1: 1, 2: 1, 24: 2, 500: 14} {
+		if err := checkUndecided(make([]uint64, allowed), n); err != nil {
+			t.Error(err)
 		}
+		if checkUndecided(make([]uint64, allowed+1), n) == nil {
+			t.Errorf("%d undecided seeds of %d pass", allowed+1, n)
+		}
+	}
+}
+
+func TestLongElectionFailsItsSeed(t *testing.T) {
+	found := checkElections(&History{StablePeriods: []StablePeriod{{Leaderless: 6 * time.Second, Limit: leaderlessTimeout}}})
+	if len(found) != 1 || !found[0].Class.failsSeed(numFixedSeeds+1) {
+		t.Errorf("the findings are %v, want one violation", found)
 	}
 }
 
