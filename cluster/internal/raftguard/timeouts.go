@@ -77,11 +77,11 @@ func (t *TimeoutTuner) leaderlessTerms() uint64 {
 func (t *TimeoutTuner) update(backoff time.Duration) {
 	old := t.raft.ReloadableConfig()
 	c := old
-	c.ElectionTimeout = max(t.initial.ElectionTimeout, t.timing.VotingTimeout(), backoff)
 	c.HeartbeatTimeout = t.initial.HeartbeatTimeout
 	if t.raft.State() != raft.Leader {
 		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.ContactTimeout(), backoff)
 	}
+	c.ElectionTimeout = max(t.initial.ElectionTimeout, t.timing.VotingTimeout(), c.HeartbeatTimeout) // raft requires the last
 	if c == old {
 		return
 	}
