@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -49,16 +48,33 @@ func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	return fmt.Errorf("entry %d: %w", index, err)
 }
 
-// checkEntry returns an error if an entry is damaged. Commands also have the leader's checksum, which is the only one
-// in an entry that release 0.7.0 or earlier has stored. An unknown command from a newer release is not damage.
+// checkEntry returns an error if an entry is damaged. Commands also have the leader's checksum, which covers their way to
+// this node. An unknown command from a newer release is not damage.
 func checkEntry(l *raft.Log) error {
-	if len(l.Extensions) > 0 && !bytes.Equal(l.Extensions, entrySum(l)) {
+	hasSum := len(l.Extensions) > 0
+	switch {
+	case hasSum && !bytes.Equal(l.Extensions, entrySum(l)):
 		return errors.New("its checksum is wrong")
-	}
-	_, err := fsm.DecodeEntry(l.Data)
-	hasCommands := err == nil || errors.As(err, new(fsm.UnknownKind))
-	if hasCommands != (l.Type == raft.LogCommand) {
-		return cmp.Or(err, errors.New("its type is wrong"))
+	case l.Type == raft.LogCommand:
+		if _, err := fsm.DecodeEntry(l.Data); !errors.As(err, new(fsm.UnknownKind)) {
+			return err
+		}
+	case !hasSum && !dataFitsType(l):
+		return fmt.Errorf("its data does not fit its type, %d", l.Type)
 	}
 	return nil
+}
+
+// dataFitsType checks an entry other than a command that release 0.7.0 or earlier has stored without a checksum.
+func dataFitsType(l *raft.Log) bool {
+	defer func() { _ = recover() }() // raft panics on a configuration that it cannot decode
+	switch l.Type {
+	case raft.LogConfiguration:
+		raft.DecodeConfiguration(l.Data)
+		return true
+	case raft.LogNoop, raft.LogBarrier:
+		_, err := fsm.DecodeEntry(l.Data)
+		return err != nil // otherwise it is a command, which raft would skip
+	}
+	return false
 }

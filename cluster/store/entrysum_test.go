@@ -3,7 +3,9 @@ package store
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -27,7 +29,6 @@ func TestOpenRefusesEntryWithChangedField(t *testing.T) {
 		f.must(errors.Join(f.Log.StoreLog(&entry), f.Log.GetLog(3, &entry)))
 		change(&entry)
 		f.replaceEntry(entry)
-		f.must(f.Close())
 		t.Log(name)
 		assertOpenFails(t, f.dir, "c/me", false, "entry 3: its checksum is wrong")
 	}
@@ -39,4 +40,22 @@ func encodeVoters(names ...raft.ServerID) []byte {
 		c.Servers = append(c.Servers, raft.Server{ID: name, Address: raft.ServerAddress(name)})
 	}
 	return raft.EncodeConfiguration(c)
+}
+
+func TestDamageAfterTheStartIsNeitherCopiedNorRead(t *testing.T) {
+	f := &testStore{t: t, dir: t.TempDir()}
+	f.must(f.open(true))
+	var halted error
+	f.Guard(func(err error) { halted = err }, func(time.Duration) {})
+	var entry raft.Log
+	f.must(f.addEntries(1, 3, 1).Log.GetLog(2, &entry))
+	entry.Type = raft.LogNoop
+	f.must(f.file.bolt.StoreLog(&entry))
+	const want = "entry 2: its checksum is wrong"
+	if err := f.Rewrite(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("the rewrite ends with %v", err)
+	}
+	if err := f.Log.GetLog(2, &entry); err == nil || !strings.Contains(fmt.Sprint(halted), want) {
+		t.Errorf("a read ends with %v, and halts the node with %v", err, halted)
+	}
 }

@@ -206,7 +206,7 @@ func (f *boltFile) nextCopyWriteLocked(to *raftboltdb.BoltStore, truncations int
 	next := max(first, copied+1)
 	for size := 0; err == nil && next <= last && size < copyBatchBytes; next++ {
 		l := new(raft.Log)
-		err = f.bolt.GetLog(next, l)
+		err = readEntry(f.bolt, next, l)
 		entries, size = append(entries, l), size+len(l.Data)+entryOverhead
 	}
 	return func() error { return to.StoreLogs(entries) }, next > last, errors.Join(err, e)

@@ -81,7 +81,7 @@ func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// checkedLog halts the node if raft reads a damaged entry from the disk. A leader would otherwise send the entry to a
+// checkedLog halts the node if it reads a damaged entry from the disk. A leader would otherwise send the entry to a
 // follower that is catching up, and the damage would stop both nodes.
 type checkedLog struct {
 	raft.LogStore

@@ -68,7 +68,7 @@ type inventory struct {
 	first, last    uint64             // first and last log index; zero if the log is empty
 	contiguousFrom uint64             // the log is contiguous from this index to its end
 	recorded       uint64             // last index of the newest snapshot ever completed, as stored under snapshotKey
-	newestTerm     uint64             // highest term of an entry in the log or the newest snapshot
+	newestTerm     uint64             // highest term of an entry in the log
 }
 
 // snapshotEnd returns the position of the last entry in the newest readable snapshot, or zeros if there is none.
@@ -86,7 +86,6 @@ func (c inventory) snapshotEnd() position {
 // prepareForRaft deletes log entries that a snapshot from the leader has superseded. If the log is not contiguous, it
 // deletes the entries before the missing range. If the process crashed while installing the snapshot, it deletes the
 // whole log. It also deletes damaged snapshots, because they would count towards raft's limit of retained snapshots.
-// The node abstains from the election of its current term.
 func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog.Logger) error {
 	c, err := s.checkInventory()
 	if err != nil {
@@ -108,17 +107,14 @@ func (s Store) prepareForRaft(keepOnly func(snapshots []string) error, log hclog
 			return explainError(s.path, err)
 		}
 	}
-	if err := abstain(s.Stable); err != nil {
-		return explainError(s.path, err)
-	}
 	return keepOnly(c.readable)
 }
 
 // undoInterruptedBootstrap clears term 1 from a store that has no entry and no snapshot. Raft's bootstrap writes that
 // term before its first entry, and refuses a store that has a term. No vote is lost, because elections begin at term 2.
 func (s Store) undoInterruptedBootstrap() error {
-	if term, _ := s.Stable.GetUint64([]byte(termKey)); term != 1 { // a new store does not have the key
-		return nil
+	if term, err := readNumber(s.Stable, termKey); term != 1 {
+		return err
 	}
 	return s.Stable.SetUint64([]byte(termKey), 0)
 }
@@ -179,7 +175,6 @@ func (s Store) readInventory() (c inventory, err error) {
 	if c.first, c.last, err = logBounds(s.Log); err != nil {
 		return c, newDamagedError(s.path, err)
 	}
-	c.newestTerm = c.snapshotEnd().term
 	for c.contiguousFrom = c.last + 1; c.contiguousFrom > max(c.first, 1); c.contiguousFrom-- {
 		var entry raft.Log
 		err := readEntry(s.Log, c.contiguousFrom-1, &entry)

@@ -26,10 +26,17 @@ func (s *testStore) flipBit(index uint64) {
 	s.replaceEntry(entry)
 }
 
-// replaceEntry overwrites an entry without computing its checksum, and leaves no intact copy in a freed page.
+// replaceEntry overwrites an entry without computing its checksum, and closes the store. It leaves no intact copy in a
+// freed page.
 func (s *testStore) replaceEntry(entry raft.Log) {
 	s.t.Helper()
-	s.must(errors.Join(s.file.bolt.StoreLog(&entry), s.Rewrite(s.t.Context())))
+	s.must(s.file.bolt.StoreLog(&entry))
+	s.must(s.Close())
+	old, err := bbolt.Open(s.path, 0o600, readOnlyOptions())
+	s.must(errors.Join(err, os.Remove(s.path)))
+	fresh, err := bbolt.Open(s.path, 0o600, nil)
+	s.must(err)
+	s.must(errors.Join(bbolt.Compact(fresh, old, 0), old.Close(), fresh.Close()))
 }
 
 func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
@@ -58,19 +65,21 @@ func TestSalvageKeepsEntriesUpToFirstDamage(t *testing.T) {
 		harm func(*testStore)
 		last uint64
 	}{
-		"an entry that the snapshot covers": {func(f *testStore) { f.flipBit(2) }, 6},
-		"a later entry":                     {func(f *testStore) { f.flipBit(5) }, 4},
-		"an unknown type":                   {retype(16, nil), 4},
-		"a command typed as a no-op":        {retype(raft.LogNoop, command), 4},
-		"the same without a checksum":       {storeWithoutSum(raft.LogNoop, command), 4},
-		"a cut command without a checksum":  {storeWithoutSum(raft.LogCommand, command[1:]), 4},
-		"a no-op typed as a configuration":  {retype(raft.LogConfiguration, nil), 4},
-		"a superseded log":                  {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
-		"no meta page":                      {clearMetaPages, 6},
-		"an empty file":                     {truncate(0), 0},
-		"only one page":                     {truncate(os.Getpagesize()), 0},
-		"only the meta pages":               {truncate(2 * os.Getpagesize()), 0},
-		"no file":                           {func(f *testStore) { f.must(errors.Join(f.Close(), os.Remove(f.path))) }, 0},
+		"an entry that the snapshot covers":  {func(f *testStore) { f.flipBit(2) }, 6},
+		"a later entry":                      {func(f *testStore) { f.flipBit(5) }, 4},
+		"an unknown type":                    {retype(16, nil), 4},
+		"a command typed as a no-op":         {retype(raft.LogNoop, command), 4},
+		"the same without a checksum":        {storeWithoutSum(raft.LogNoop, command), 4},
+		"a cut command without a checksum":   {storeWithoutSum(raft.LogCommand, command[1:]), 4},
+		"a no-op typed as a configuration":   {retype(raft.LogConfiguration, nil), 4},
+		"the latter without a checksum":      {storeWithoutSum(raft.LogConfiguration, nil), 4},
+		"an unknown type without a checksum": {storeWithoutSum(7, encodeVoters("a")), 4},
+		"a superseded log":                   {func(f *testStore) { f.addEntries(3, 6, 2).flipBit(2) }, 0},
+		"no meta page":                       {clearMetaPages, 6},
+		"an empty file":                      {truncate(0), 0},
+		"only one page":                      {truncate(os.Getpagesize()), 0},
+		"only the meta pages":                {truncate(2 * os.Getpagesize()), 0},
+		"no file":                            {func(f *testStore) { f.must(errors.Join(f.Close(), os.Remove(f.path))) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newTestStore(t, 3).addEntries(2, 6, 1)

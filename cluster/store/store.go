@@ -126,17 +126,19 @@ func closeAfterFailure(path string, s *Store, err *error) {
 
 // RaftLog returns the log store to pass to raft. cached is the number of recent entries to cache in memory. Call
 // Guard first, so that installing a snapshot from the leader discards the log that it supersedes.
+//
+// RaftLog also makes the node abstain in its current term. Open cannot do that, because the start may still be refused,
+// and a write can destroy the freed pages in which OpenReadOnly finds the entries of a torn commit.
 func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 	if !s.prepared { // the store was not created by Open
 		if err := s.prepareForRaft(func([]string) error { return nil }, log); err != nil {
 			return nil, err
 		}
 	}
-	stored := s.Log
-	if s.watchdog != nil {
-		stored = &checkedLog{s.Log, s.path, s.watchdog.halt}
+	if err := abstain(s.Stable); err != nil {
+		return nil, explainError(s.path, err)
 	}
-	cache, err := raft.NewLogCache(cached, stored)
+	cache, err := raft.NewLogCache(cached, s.Log)
 	if err != nil {
 		return nil, err
 	}

@@ -123,3 +123,19 @@ func TestTornCommitLosesNoEntryThatIsInTheFile(t *testing.T) {
 		t.Error("the test needs both kinds of files")
 	}
 }
+
+// A node may refuse to start after Open, for example if its archive is ahead of its log. A write by then could have
+// reused the freed pages that hold the missing entries.
+func TestRefusedStartKeepsEntryOfTornCommit(t *testing.T) {
+	for last := uint64(40); last < 45; last++ { // bbolt reuses freed pages at random
+		f := newTestStore(t).addEntries(1, last-1, 1)
+		metaPages := f.readFile()[:2*os.Getpagesize()]
+		f.must(f.addEntries(last, last, 1).Close())
+		f.must(os.WriteFile(f.path, append(metaPages, f.readFile()[len(metaPages):]...), 0o600))
+		f.must(f.open(false))
+		f.must(f.Close())
+		if got, _ := f.recoverableIndex(); got != last {
+			t.Errorf("the entries end at %d, want %d", got, last)
+		}
+	}
+}

@@ -81,9 +81,8 @@ func TestCrashDuringVoteLeavesNoVoteForWrongCandidate(t *testing.T) {
 
 func TestOpenRefusesTermBelowThatOfVoteOrEntry(t *testing.T) {
 	for name, useTerm := range map[string]func(*testStore){
-		"a vote":     func(f *testStore) { f.must(f.Stable.SetUint64([]byte(voteTermKey), 5)) },
-		"an entry":   func(f *testStore) { f.addEntries(3, 3, 5) },
-		"a snapshot": func(f *testStore) { f.addSnapshot(9, 5) },
+		"a vote":   func(f *testStore) { f.must(f.Stable.SetUint64([]byte(voteTermKey), 5)) },
+		"an entry": func(f *testStore) { f.addEntries(3, 3, 5) },
 	} {
 		f := newTestStore(t).addEntries(1, 2, 1)
 		useTerm(f)

@@ -27,7 +27,7 @@ type watchdog struct {
 func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
 	w := &watchdog{halt: halt, onWrite: onWrite}
 	s.watchdog = w
-	s.Log = &guardedLog{s.Log, w, s.Appended}
+	s.Log = &checkedLog{&guardedLog{s.Log, w, s.Appended}, s.path, halt}
 	s.guarded = &guardedSnapshotStore{s.Snapshots, s.Log, s.Stable, w}
 	s.Snapshots = s.guarded
 	s.Stable = &guardedStableStore{s.Stable, w}

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// faultyStore is a store whose operations return err, or block until hang is closed.
+// faultyStore is a store without entries. Its writes return err, and all operations block until hang is closed.
 type faultyStore struct {
 	*raft.InmemStore
 	err  error
@@ -29,9 +29,13 @@ func (f *faultyStore) injectFault() error {
 func (f *faultyStore) StoreLogs([]*raft.Log) error      { return f.injectFault() }
 func (f *faultyStore) StoreLog(*raft.Log) error         { return f.injectFault() }
 func (f *faultyStore) DeleteRange(uint64, uint64) error { return f.injectFault() }
-func (f *faultyStore) GetLog(uint64, *raft.Log) error   { return f.injectFault() }
 func (f *faultyStore) Set([]byte, []byte) error         { return f.injectFault() }
 func (f *faultyStore) SetUint64([]byte, uint64) error   { return f.injectFault() }
+
+func (f *faultyStore) GetLog(uint64, *raft.Log) error {
+	_ = f.injectFault()
+	return raft.ErrLogNotFound
+}
 
 // newStoreWithWatchdog returns a store with a running watchdog, and a channel that receives the error of each call to
 // halt.
