@@ -47,7 +47,8 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 		return 0, failed(err)
 	}
 	defer file.Discard()
-	if err := checkReplaceable(ctx, dir, to, s.Err); err != nil { // after Create, which has refused links, devices and pipes
+	withoutArchive := slices.Contains(args, "--without-archive")
+	if err := checkReplaceable(ctx, dir, to, withoutArchive, s.Err); err != nil { // after Create, which has refused links, devices and pipes
 		return 0, err
 	}
 	call.Width = 0

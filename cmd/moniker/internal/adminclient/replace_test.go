@@ -17,17 +17,23 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 )
 
-func backupOf(t *testing.T, cluster string) string {
+func newState(t *testing.T, cluster string) *fsm.State {
 	t.Helper()
 	s := fsm.New()
 	p := fsm.Proposal{Command: fsm.Found{Cluster: cluster, Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"}}
 	if _, err := s.Apply(1, 1, fsm.EncodeEntry(nil, fsm.Stamp{}, 1, p.Encode(nil))); err != nil {
 		t.Fatal(err)
 	}
+	return s
+}
+
+func backupOf(t *testing.T, cluster string) string {
+	t.Helper()
 	var file strings.Builder
-	if err := backup.Write(&file, backup.Header{Made: time.Date(2026, 1, 6, 3, 0, 0, 0, time.UTC)}, s.Image()); err != nil {
+	if err := backup.Write(&file, backup.Header{Made: time.Date(2026, 1, 6, 3, 0, 0, 0, time.UTC)}, newState(t, cluster).Image()); err != nil {
 		t.Fatal(err)
 	}
 	return file.String()
@@ -87,6 +93,43 @@ func TestBackupReplacesNoBackupOfAnotherCluster(t *testing.T) {
 			got, _ := os.ReadFile(file)
 			if left, _ := os.ReadDir(filepath.Dir(file)); string(got) != want || len(left) != 1 {
 				t.Errorf("the file has %q, and its directory %v", got, left)
+			}
+		})
+	}
+}
+
+func TestBackupReplacesNoBackupWithMessagesThatItWouldLack(t *testing.T) {
+	var full strings.Builder
+	err := backup.WriteAll(&full, backup.Header{}, func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+		return newState(t, "c1").Image(), archival.Coverage{Through: 50, Gaps: archival.Ranges{{Through: 10}}}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ earlier, unfillable, flag, refusal string }{
+		"nothing is missing":     {full.String(), "", "--stale", ""},
+		"it lacks the same":      {full.String(), `{"after":0,"through":10}`, "--stale", ""},
+		"the gap is later":       {full.String(), `{"after":50,"through":60}`, "--stale", ""},
+		"it can fill the gap":    {full.String(), `{"after":0,"through":60}`, "--stale", "archive fill --from"},
+		"only it has an archive": {full.String(), "", "--without-archive", "has an archive"},
+		"neither has an archive": {backupOf(t, "c1"), "", "--without-archive", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+			if err := os.WriteFile(file, []byte(c.earlier), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+				fmt.Fprintf(r.Stdout, `{"cluster_id":"c1","nodes":[{},{"archive":{"unfillable":[%s]}}]}`, c.unfillable)
+				if r.Args[0] != "status" {
+					io.Copy(io.Discard, r.Stdin)
+				}
+				return cli.Done
+			})
+			exit, _, errs := adminOutput(t, "--dir", dir, "backup", c.flag, "--to", file)
+			got, _ := os.ReadFile(file)
+			if refused := c.refusal != ""; (exit == cli.Failed) != refused || (string(got) == c.earlier) != refused || !strings.Contains(errs, c.refusal) {
+				t.Errorf("exit status %d, and the file is unchanged: %t\n%s", exit, string(got) == c.earlier, errs)
 			}
 		})
 	}
