@@ -77,6 +77,11 @@ func TestFailoverIsFastAgainAfterSlowElection(t *testing.T) {
 			arm()
 		}
 		first.Crash()
+		c.Await("a voter has longer timeouts", func() bool {
+			return slices.ContainsFunc(c.Others(first), func(n *Node) bool {
+				return n.startedRaft.ReloadableConfig().ElectionTimeout >= time.Second
+			})
+		})
 		for _, n := range c.Others(first) {
 			c.mustAcceptCommand(n, 25*time.Second)
 		}

@@ -64,7 +64,7 @@ func (in *inbox) deliver(ctx context.Context, rpc raft.RPC) {
 		trimAppliedEntries(req, in.applied())
 		in.installed.skipPrevLogCheck(req)
 	case *raft.TimeoutNowRequest:
-		in.campaignDeadline = time.Now().Add(max(timing.FastTimeout, in.timing.VotingTimeout()))
+		in.campaignDeadline = time.Now().Add(in.timing.VotingTimeout())
 	case *raft.RequestVoteRequest:
 		bypassMembershipCheck(&req.RPCHeader, in.servers())
 		if in.timedOutLeader() != "" {

@@ -12,13 +12,10 @@ import (
 	"moniker/cluster/internal/timing"
 )
 
-// Each term without a leader adds backoffPerTerm to the timeouts, up to maxBackoffTerms times. The measured latency
-// ignores writes that stall, and an election needs three writes on each voter, so it could otherwise time out again and
-// again. A candidate reads its timeout before it begins a term, so the first retry comes as soon as in a fast cluster.
-const (
-	backoffPerTerm  = 2 * time.Second
-	maxBackoffTerms = 2
-)
+// electionBackoff holds the shortest timeout by the number of terms without a leader. The last value also applies to
+// more terms. The measured latency ignores writes that stall, and an election needs three writes on each voter, so it
+// could otherwise time out again and again. On even disks, only an election that fails pays for this.
+var electionBackoff = []time.Duration{0, time.Second, 2 * time.Second, 4 * time.Second}
 
 // termPollInterval is how often a node without a leader checks its term, because raft does not announce a new one.
 const termPollInterval = 100 * time.Millisecond
@@ -47,7 +44,7 @@ func (t *TimeoutTuner) Run(ctx context.Context) {
 		if t.hasLeader() {
 			t.update(0)
 		} else {
-			t.update(time.Duration(min(t.leaderlessTerms(), maxBackoffTerms)) * backoffPerTerm)
+			t.update(electionBackoff[min(t.leaderlessTerms(), uint64(len(electionBackoff)-1))])
 			poll = time.After(termPollInterval)
 		}
 		select {
@@ -64,8 +61,8 @@ func (t *TimeoutTuner) hasLeader() bool {
 	return leader != "" && t.raft.State() != raft.Candidate
 }
 
-// leaderlessTerms returns how many terms have begun since the last leader that reached this node. The log shows this,
-// because each leader begins its term with an entry.
+// leaderlessTerms returns how many terms have begun since this node's last entry, including the current one. Each
+// leader begins its term with an entry, so none of these terms had a leader that replicated to this node.
 func (t *TimeoutTuner) leaderlessTerms() uint64 {
 	led, _ := LastEntry(t.raft)
 	return max(t.raft.CurrentTerm(), led) - led

@@ -39,7 +39,7 @@ func TestTermsWithoutLeaderLengthenTimeouts(t *testing.T) {
 		for _, step := range []struct {
 			term uint64
 			want time.Duration
-		}{{3, backoffPerTerm}, {4, 2 * backoffPerTerm}, {5, maxBackoffTerms * backoffPerTerm}, {1 << 62, maxBackoffTerms * backoffPerTerm}} {
+		}{{3, time.Second}, {4, 2 * time.Second}, {5, 4 * time.Second}, {6, 4 * time.Second}, {1 << 62, 4 * time.Second}} {
 			f.requestVote(step.term)
 			time.Sleep(termPollInterval) // virtual time
 			f.mustHaveTimeouts("without a leader", step.want)
@@ -52,7 +52,7 @@ func TestLeaderResetsTimeouts(t *testing.T) {
 		f, tuner := newTunedFollower(t)
 		f.requestVote(9)
 		time.Sleep(termPollInterval) // virtual time
-		f.mustHaveTimeouts("without a leader", maxBackoffTerms*backoffPerTerm)
+		f.mustHaveTimeouts("without a leader", 4*time.Second)
 
 		request := &raft.AppendEntriesRequest{RPCHeader: headerFrom("n2"), Term: 9}
 		f.mustSend(request, nil)

@@ -185,7 +185,9 @@ func (t *Timing) AdjustTimeout(limit time.Duration) time.Duration {
 
 // VotingTimeout returns how long a candidate must wait for its votes. Raft restarts its timer after the pre-vote. A
 // longer timeout would delay the next attempt, because a candidate also waits this long if it is refused.
-func (t *Timing) VotingTimeout() time.Duration { return time.Duration(t.voting.Load()) }
+func (t *Timing) VotingTimeout() time.Duration {
+	return max(FastTimeout, time.Duration(t.voting.Load()))
+}
 
 // ContactTimeout returns how long a leader and its followers may go without hearing from each other. It returns zero
 // if the cluster is fast.

@@ -41,7 +41,7 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 }
 
 func TestCandidateWaitsForSixWrites(t *testing.T) {
-	for write, want := range map[time.Duration]time.Duration{time.Second: 6 * time.Second, 4 * time.Second: maxElection} {
+	for write, want := range map[time.Duration]time.Duration{time.Millisecond: FastTimeout, time.Second: 6 * time.Second, 4 * time.Second: maxElection} {
 		p := New()
 		p.RecordWrite(write)
 		p.UpdateTimeouts("me", []id.Node{"me"})
