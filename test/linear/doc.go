@@ -24,8 +24,9 @@
 //   - Raft configurations agree (configuration.go). Raft on each node uses the newest configuration in that node's
 //     log or snapshot, and all nodes have the same configuration at each committed index.
 //   - Raft's last index does not stay below its applied index (indexes.go).
-//   - A healthy majority elects at most three leaders in 20 s. It is without a leader for at most 5 s, or 25 s if some
-//     writes take 1 s. After all faults are repaired, the leader is a voter (elections.go).
+//   - Once it has made progress, a healthy majority elects at most three leaders in 20 s. Meanwhile it is without a
+//     leader for at most 5 s, or 25 s if some writes take 1 s. After all faults are repaired, the leader is a voter
+//     (elections.go).
 //   - `status --strict` does not keep passing while a voter accepts no command (status.go).
 //   - After all faults are repaired and the clients have left, every replica has the same state and no nickname is
 //     held (recovery.go).

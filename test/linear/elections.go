@@ -15,9 +15,10 @@ const (
 	maxLeaders         = 3
 )
 
-// A healthy majority may be without a leader for leaderlessTimeout plus leaderlessWrites times the highest write
-// latency in it, which is at most 25 s. leaderlessTimeout allows for two split votes. The bound is a time, because no
-// number of terms is certain to elect a leader if writes stall at random.
+// In a StablePeriod, the majority may be without a leader for leaderlessTimeout plus leaderlessWrites times the highest
+// write latency of any disk, which is at most 25 s. leaderlessTimeout allows for two split votes. The bound is a time,
+// because no number of terms is certain to elect a leader if writes stall at random. The failover before the period
+// has the limit of progress.go.
 const (
 	leaderlessTimeout = 5 * time.Second
 	leaderlessWrites  = 20

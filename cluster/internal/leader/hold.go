@@ -30,9 +30,9 @@ func (h *renewalHold) add(mono time.Duration) {
 	h.count++
 }
 
-// left returns how much longer the renewals may wait. It is not positive if every node has renewed, if a lease has
-// not been renewed under this leader, or if a lease is overdue for its renewal. Any other deadline that is as near
-// also ends the hold, so a hold never delays a Tick.
+// left returns how much longer the renewals may wait. It is not positive if every node has renewed, or if a lease has
+// not been renewed under this leader. The limit counts from the first renewal, or from when the oldest lease was due
+// for its renewal if that is earlier. Any deadline in the state counts as a lease's, so a hold never delays a Tick.
 func (h renewalHold) left(sum replica.Summary, now id.Time, mono time.Duration) time.Duration {
 	if h.count >= sum.LiveLeases || sum.NeedsTimestamps {
 		return 0
