@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -47,12 +49,23 @@ func saveBackup(ctx context.Context, dir string, call socket.Call, s cmdio.Strea
 		return 0, failed(err)
 	}
 	defer file.Discard()
-	withoutArchive := slices.Contains(args, "--without-archive")
-	if err := checkReplaceable(ctx, dir, to, withoutArchive, s.Err); err != nil { // after Create, which has refused links, devices and pipes
+	earlier, err := readEarlierBackup(ctx, to, s.Err) // after Create, which has refused links, devices and pipes
+	if err != nil {
 		return 0, err
 	}
+	commit := func() error {
+		if earlier != nil {
+			if err := earlier.checkReplaceableBy(ctx, filepath.Join(filepath.Dir(to), file.TempName())); err != nil {
+				return err
+			}
+		}
+		return file.Commit()
+	}
 	call.Width = 0
-	exit, saveErr, err := receiveBackup(ctx, dir, call, file, file.Commit, s.Err, s.Err)
+	exit, saveErr, err := receiveBackup(ctx, dir, call, file, commit, s.Err, s.Err)
+	if errors.As(saveErr, new(*cli.Error)) {
+		return 0, saveErr
+	}
 	if saveErr != nil {
 		return 0, failed(saveErr)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -47,90 +46,82 @@ func gzipped(content string) string {
 	return file.String()
 }
 
-func TestBackupReplacesNoBackupOfAnotherCluster(t *testing.T) {
-	ours, theirs := backupOf(t, "c1"), backupOf(t, "c2")
-	const refusal = "is a backup of another cluster: c2, as of 2026-01-06 03:00:00 UTC. This cluster is c1."
-	for name, c := range map[string]struct {
-		cluster, earlier string
-		exit             int
-		message          string
-	}{
-		"same cluster":         {"c1", ours, cli.Done, ""},
-		"empty":                {"c1", "", cli.Done, ""},
-		"no backup":            {"c1", "text", cli.Done, ""},
-		"cut off":              {"c1", ours[:len(ours)-1], cli.Done, ""},
-		"damaged":              {"c1", strings.Replace(ours, "2026", "2025", 1), cli.Done, ""},
-		"another cluster":      {"c1", theirs, cli.Failed, refusal},
-		"compressed":           {"c1", gzipped(theirs), cli.Failed, refusal},
-		"newer format":         {"c1", "moniker backup\n\x7f", cli.Failed, "cannot be checked: it was created by a newer release."},
-		"node without cluster": {"", ours, cli.NoLeader, "the node is not serving a cluster."},
-	} {
-		t.Run(name, func(t *testing.T) {
-			dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
-			if err := os.WriteFile(file, []byte(c.earlier), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
-				if r.Args[0] == "status" {
-					fmt.Fprintf(r.Stdout, `{"cluster_id":%q}`, c.cluster)
-					return cli.Done
-				}
-				if c.exit != cli.Done {
-					t.Error("the node writes a backup that is then refused")
-				}
-				io.WriteString(r.Stdout, "new")
-				io.Copy(io.Discard, r.Stdin)
-				return cli.Done
-			})
-			exit, _, errs := adminOutput(t, "--dir", dir, "backup", "--to", file)
-			if exit != c.exit || !strings.Contains(errs, c.message) {
-				t.Errorf("exit status %d: %s", exit, errs)
-			}
-			want := c.earlier
-			if c.exit == cli.Done {
-				want = "new"
-			}
-			got, _ := os.ReadFile(file)
-			if left, _ := os.ReadDir(filepath.Dir(file)); string(got) != want || len(left) != 1 {
-				t.Errorf("the file has %q, and its directory %v", got, left)
-			}
-		})
-	}
-}
-
-func TestBackupReplacesNoBackupWithMessagesThatItWouldLack(t *testing.T) {
-	var full strings.Builder
-	err := backup.WriteAll(&full, backup.Header{}, func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
-		return newState(t, "c1").Image(), archival.Coverage{Through: 50, Gaps: archival.Ranges{{Through: 10}}}, nil
+func backupWithArchive(t *testing.T, coverage archival.Coverage) string {
+	t.Helper()
+	var file strings.Builder
+	err := backup.WriteAll(&file, backup.Header{}, func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+		return newState(t, "c1").Image(), coverage, nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]struct{ earlier, unfillable, flag, refusal string }{
-		"nothing is missing":     {full.String(), "", "--stale", ""},
-		"it lacks the same":      {full.String(), `{"after":0,"through":10}`, "--stale", ""},
-		"the gap is later":       {full.String(), `{"after":50,"through":60}`, "--stale", ""},
-		"it can fill the gap":    {full.String(), `{"after":0,"through":60}`, "--stale", "archive fill --from"},
-		"only it has an archive": {full.String(), "", "--without-archive", "has an archive"},
-		"neither has an archive": {backupOf(t, "c1"), "", "--without-archive", ""},
+	return file.String()
+}
+
+// assertReplacement runs `backup --to` on a file with the content earlier, at a node whose backup is next. The file
+// must stay if there is a refusal, and be replaced otherwise.
+func assertReplacement(t *testing.T, earlier, next, refusal string) {
+	t.Helper()
+	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	if err := os.WriteFile(file, []byte(earlier), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+		io.WriteString(r.Stdout, next)
+		if answer, _ := io.ReadAll(r.Stdin); (string(answer) == admin.Saved) != (refusal == "") {
+			t.Errorf("the node is told %q", answer)
+		}
+		return cli.Done
+	})
+	wantExit, want := cli.Done, next
+	if refusal != "" {
+		wantExit, want = cli.Failed, earlier
+	}
+	exit, _, errs := adminOutput(t, "--dir", dir, "backup", "--to", file)
+	if exit != wantExit || !strings.Contains(errs, refusal) || strings.Contains(errs, "cannot write") {
+		t.Errorf("exit status %d: %s", exit, errs)
+	}
+	got, _ := os.ReadFile(file)
+	if left, _ := os.ReadDir(filepath.Dir(file)); string(got) != want || len(left) != 1 {
+		t.Errorf("the file has %q, and its directory %v", got, left)
+	}
+}
+
+func TestBackupReplacesNoBackupOfAnotherCluster(t *testing.T) {
+	ours, theirs := backupOf(t, "c1"), backupOf(t, "c2")
+	const refusal = "is a backup of another cluster: c2, as of 2026-01-06 03:00:00 UTC. This cluster is c1."
+	for name, c := range map[string]struct{ earlier, refusal string }{
+		"same cluster":    {ours, ""},
+		"empty":           {"", ""},
+		"no backup":       {"text", ""},
+		"cut off":         {ours[:len(ours)-1], ""},
+		"damaged":         {strings.Replace(ours, "2026", "2025", 1), ""},
+		"another cluster": {theirs, refusal},
+		"compressed":      {gzipped(theirs), refusal},
+		"newer format":    {"moniker backup\n\x7f", "cannot be checked: it was created by a newer release."},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
-			if err := os.WriteFile(file, []byte(c.earlier), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
-				fmt.Fprintf(r.Stdout, `{"cluster_id":"c1","nodes":[{},{"archive":{"unfillable":[%s]}}]}`, c.unfillable)
-				if r.Args[0] != "status" {
-					io.Copy(io.Discard, r.Stdin)
-				}
-				return cli.Done
-			})
-			exit, _, errs := adminOutput(t, "--dir", dir, "backup", c.flag, "--to", file)
-			got, _ := os.ReadFile(file)
-			if refused := c.refusal != ""; (exit == cli.Failed) != refused || (string(got) == c.earlier) != refused || !strings.Contains(errs, c.refusal) {
-				t.Errorf("exit status %d, and the file is unchanged: %t\n%s", exit, string(got) == c.earlier, errs)
-			}
+			assertReplacement(t, c.earlier, backupWithArchive(t, archival.Coverage{Through: 1}), c.refusal)
 		})
 	}
+}
+
+func TestBackupReplacesNoBackupWithMessagesThatItLacks(t *testing.T) {
+	const refusal = "archive fill --from"
+	earlier := backupWithArchive(t, archival.Coverage{Through: 50, Gaps: archival.Ranges{{Through: 10}}})
+	for name, c := range map[string]struct {
+		next    archival.Coverage
+		refusal string
+	}{
+		"nothing is missing": {archival.Coverage{Through: 70}, ""},
+		"it lacks the same":  {archival.Coverage{Through: 70, Gaps: archival.Ranges{{Through: 10}}}, ""},
+		"the gap is later":   {archival.Coverage{Through: 70, Gaps: archival.Ranges{{After: 50, Through: 60}}}, ""},
+		"a gap":              {archival.Coverage{Through: 70, Gaps: archival.Ranges{{Through: 60}}}, refusal},
+		"a hole":             {archival.Coverage{Through: 70, Holes: archival.Ranges{{After: 20, Through: 21}}}, refusal},
+		"an accepted loss":   {archival.Coverage{Through: 70, Lost: archival.Ranges{{Through: 60}}}, refusal},
+		"the node is behind": {archival.Coverage{Through: 40}, refusal},
+	} {
+		t.Run(name, func(t *testing.T) { assertReplacement(t, earlier, backupWithArchive(t, c.next), c.refusal) })
+	}
+	t.Run("no archive", func(t *testing.T) { assertReplacement(t, earlier, backupOf(t, "c1"), refusal) })
 }
