@@ -91,3 +91,13 @@ func TestOpenRefusesTermBelowThatOfVoteOrEntry(t *testing.T) {
 		assertOpenFails(t, f.dir, "c/me", false, "its term is 4, but it has a vote or an entry of term 5")
 	}
 }
+
+// A deposed leader can send a snapshot that ends in its successor's term.
+func TestOpenAcceptsTermBelowThatOfSnapshot(t *testing.T) {
+	f := newTestStore(t).addEntries(1, 2, 1)
+	f.addSnapshot(9, 5)
+	f.must(errors.Join(f.Stable.SetUint64([]byte(termKey), 4), f.Close()))
+	if _, err := openStore(t, f.dir, "c/me", false); err != nil {
+		t.Error(err)
+	}
+}
