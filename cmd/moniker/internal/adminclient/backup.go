@@ -149,7 +149,7 @@ func (r *saveAckReader) Read(p []byte) (int, error) {
 	if r.answer == nil {
 		r.answer = strings.NewReader(admin.Saved)
 		if err := r.finish(); err != nil {
-			r.answer = strings.NewReader(cli.Reason(err))
+			r.answer = strings.NewReader(strings.TrimSuffix(cli.Reason(err), "."))
 		}
 	}
 	return r.answer.Read(p)

@@ -68,7 +68,8 @@ func assertReplacement(t *testing.T, earlier, next, refusal string) {
 	}
 	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 		io.WriteString(r.Stdout, next)
-		if answer, _ := io.ReadAll(r.Stdin); (string(answer) == admin.Saved) != (refusal == "") {
+		answer, _ := io.ReadAll(r.Stdin) // the node makes a sentence of a reason
+		if (string(answer) == admin.Saved) != (refusal == "") || bytes.HasSuffix(answer, []byte(".")) {
 			t.Errorf("the node is told %q", answer)
 		}
 		return cli.Done
