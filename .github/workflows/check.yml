@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.full && 300 || 60 }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests make network namespaces, mounts and loop devices. Their orphans need an init process.
       options: --privileged --init --volume /dev:/dev
     steps:

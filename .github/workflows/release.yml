@@ -26,7 +26,7 @@ jobs:
           persist-credentials: false # .git is copied into the image's build stage
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # with its security fixes, which the version in go.mod lacks
+          go-version: "1.27" # with its security fixes, which the version in go.mod lacks
           check-latest: true
           cache: false
       - run: .ci/release

@@ -101,7 +101,7 @@ func (x *indexer) computeFingerprint() uint32 {
 	}
 	sample := []byte(unicode.Version + norm.Version)
 	for i, text := range []string{
-		string(characters), "one\ttwo\nthree", "re**start**ed, *one*, _two_, __three__, ~~four~~, \\*five\\*", ":tada: (:+1:) :1234:",
+		string(characters), "one\ttwo\nthree", "re**start**ed, *one*, _two_, __three__, ~~four~~, \\*five\\*", ":tada: (:+1:) :1234: :orca:",
 		"(`code`)", "```go\ncode\n```", "([link](https://example.org))", "> quote\n- item\n# title",
 	} {
 		r := archival.Row{Place: room.Conversation("one", "other"), Message: history.Message{From: "one", Nick: "Name", Text: text, Emote: i == 1}}

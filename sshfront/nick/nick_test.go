@@ -85,7 +85,7 @@ func TestParseErrorsDescribeProblem(t *testing.T) {
 		"x²":                         `"²" cannot be in a nickname.` + hint,
 		"𝐚lice":                      `"𝐚" cannot be in a nickname.` + hint,
 		"a\u0378":                    `U+0378 cannot be in a nickname.` + hint,
-		"a\U0001e6c0":                `U+1E6C0 cannot be in a nickname.` + hint,
+		"a\U0001e6c0":                "\"\U0001e6c0\" cannot be in a nickname." + hint, // a letter of Unicode 17
 		"\u0301a":                    `U+0301 cannot be first in a nickname.` + hint,
 		"ba\u0324\u0325\u032d\u032e": `U+032E cannot be in a nickname.` + hint,
 		"\xff":                       `That nickname is not valid text.` + hint,

@@ -165,7 +165,7 @@ func TestStateMachineIsPure(t *testing.T) {
 func TestRaftVersionsAreCompatible(t *testing.T) {
 	pinnedIn := func(mod string) rule {
 		return func(_ []sourceFile, report reporter) {
-			for _, want := range []string{"hashicorp/raft v1.7.3", "raft-boltdb/v2 v2.3.1", "go-metrics v0.6.1", "bbolt v1.5.0"} {
+			for _, want := range []string{"hashicorp/raft v1.7.3", "raft-boltdb/v2 v2.3.1", "go-metrics v0.6.1", "bbolt v1.5.1"} {
 				if !strings.Contains(mod, want) {
 					report("go.mod lacks %s", want)
 				}

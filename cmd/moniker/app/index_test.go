@@ -82,7 +82,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 // automatically when codes are added. This test is a reminder to update the sample by hand.
 func TestAddingEmojiCodesRequiresNewIndexFingerprint(t *testing.T) {
 	t.Parallel()
-	const known = 4412
+	const known = 4437
 	if n := len(markup.Codes(":", math.MaxInt)); n != known {
 		t.Errorf("there are %d emoji codes, not %d: add a changed one to computeFingerprint in cluster/archive, and update this test", n, known)
 	}

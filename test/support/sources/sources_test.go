@@ -27,7 +27,7 @@ func TestChangingSourceOfBinaryInvalidatesTestCache(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("go.mod", "module m\ngo 1.26\n")
+	write("go.mod", "module m\ngo 1.27\n")
 	write("sources/sources.go", string(own))
 	write("program/main.go", `package main; import _ "m/part"; func main() {}`)
 	write("part/part.go", `package part`)

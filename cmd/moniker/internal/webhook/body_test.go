@@ -108,6 +108,7 @@ func TestStalledUploadDoesNotBlockOtherLargePostsForever(t *testing.T) {
 				t.Errorf("got %q", got)
 			}
 		}
+		synctest.Sleep(time.Second) // net/http waits before it closes a connection whose request it has not read
 	})
 }
 
