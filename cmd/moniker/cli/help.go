@@ -100,8 +100,20 @@ func printCommands(w io.Writer, parent *cobra.Command) {
 }
 
 func printFlags(w io.Writer, title string, flags *pflag.FlagSet) {
-	printSection(w, title, flags.FlagUsagesWrapped(helpWidth))
+	var listed pflag.FlagSet
+	listed.SortFlags = flags.SortFlags
+	flags.VisitAll(func(f *pflag.Flag) {
+		shown := *f
+		if f.Value.Type() == "bool" {
+			shown.Value = bareSwitch{f.Value}
+		}
+		listed.AddFlag(&shown)
+	})
+	printSection(w, title, listed.FlagUsagesWrapped(helpWidth))
 }
+
+// bareSwitch hides the method IsBoolFlag, for which pflag would list each switch as --name[=true|false].
+type bareSwitch struct{ pflag.Value }
 
 // printSection prints nothing if body is empty.
 func printSection(w io.Writer, title, body string) {
