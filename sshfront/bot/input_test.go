@@ -75,6 +75,8 @@ func TestParseErrorsIdentifyFieldOrCause(t *testing.T) {
 		`[{"do":"say"}]`:            "The line is not an object. " + oneObjectHint,
 		`{"do":"say"}{"do":"say"}`:  "The line has more after its object. " + oneObjectHint,
 		`{'do':'say'}`:              "The line is not JSON from byte 2 on: `'do':'say'}`.",
+		`{“do”:“say”}`:              "The line is not JSON from byte 2 on: `“do”:“say”}`.",
+		`{"text":"C:\users"}`:       "The line is not JSON from byte 12 on: `\\users\"}`.",
 		"{\"text\":\"a\tb\"}":       `Byte 11 of the line is a control character, which JSON writes as \u0009.`,
 		"{\"text\":\"caf\xe9\"}":    "The line is not UTF-8 text.",
 		"{\x00}\x00":                "The line has zero bytes. Send UTF-8, or UTF-16 with a byte-order mark.",
