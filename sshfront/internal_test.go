@@ -89,8 +89,8 @@ func TestServerStatisticsIncludeEveryCounter(t *testing.T) {
 	}
 	seen := map[int64]bool{}
 	v := reflect.ValueOf(s.Counts())
-	for i := range v.NumField() {
-		seen[v.Field(i).Int()] = true
+	for _, field := range v.Fields() {
+		seen[field.Int()] = true
 	}
 	for i := range n {
 		if !seen[i+1] {
@@ -204,8 +204,7 @@ func TestResizeRedrawsAreThrottled(t *testing.T) {
 			time.Sleep(time.Millisecond) // virtual time
 			c.call()
 		}
-		time.Sleep(2 * resizeInterval)
-		synctest.Wait()
+		synctest.Sleep(2 * resizeInterval)
 		if most := int(time.Second/resizeInterval) + 2; drawn > most || drawn < most-2 {
 			t.Errorf("drawn %d times in a second", drawn)
 		}

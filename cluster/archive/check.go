@@ -70,7 +70,7 @@ func (c *conn) checkStructure(ctx context.Context, pragma string) {
 	before := c.ctx
 	defer func() { c.ctx = before }()
 	c.ctx = ctx
-	if result := column[string](c.queryRow(pragma), 0); result != "ok" {
+	if result := c.queryRow(pragma).column[string](0); result != "ok" {
 		c.setDamageError("SQLite reports: " + strings.Join(strings.Fields(result), " "))
 	}
 }
@@ -115,7 +115,7 @@ func (f *checkResult) countRows(v *readTx, segments []*segment) (bad []id.Event)
 	f.messages = -v.meta.messages
 	for record := range v.queryRows("SELECT name, data FROM places") {
 		var u placeUsage
-		if v.decode(record.blob(1), &u) && u.Place != column[string](record, 0) {
+		if v.decode(record.blob(1), &u) && u.Place != record.column[string](0) {
 			v.setDamageError("a counter has the wrong key")
 		}
 		f.places[u.Place] = placeUsage{Messages: -u.Messages, Bytes: -u.Bytes}

@@ -164,15 +164,15 @@ func (c *conn) queryRow(query string, args ...any) resultRow {
 // resultRow is one row of a query result. A column that is missing or has an unexpected type reads as the zero value.
 type resultRow []driver.Value
 
-func column[T any](r resultRow, i int) (v T) {
+func (r resultRow) column[T any](i int) (v T) {
 	if i < len(r) {
 		v, _ = r[i].(T)
 	}
 	return v
 }
 
-func (r resultRow) int(i int) int64   { return column[int64](r, i) }
-func (r resultRow) blob(i int) []byte { return column[[]byte](r, i) }
+func (r resultRow) int(i int) int64   { return r.column[int64](i) }
+func (r resultRow) blob(i int) []byte { return r.column[[]byte](i) }
 
 func (r resultRow) event(i int) (e id.Event) {
 	if b := r.blob(i); len(b) == 12 {

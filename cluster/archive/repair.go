@@ -127,7 +127,7 @@ func (c *writeTx) dropCorruptRow(at id.Event) {
 // placeByHash returns the name of the stored place with the given hash. It records damage if there is no such place.
 func (v *readTx) placeByHash(placeHash int64) string {
 	for r := range v.queryRows("SELECT name FROM places") {
-		if name := column[string](r, 0); hashName(name) == placeHash {
+		if name := r.column[string](0); hashName(name) == placeHash {
 			return name
 		}
 	}

@@ -105,7 +105,7 @@ func TestSpacesAndQuotesDoNotChangeCommandOutcome(t *testing.T) {
 				args, _, _ = strings.Cut(args, " ")
 			}
 			line := rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark") + "/" + cmd.Name
-			for _, word := range strings.Fields(args) {
+			for word := range strings.FieldsSeq(args) {
 				if !cmd.FreeText {
 					word = fmt.Sprintf(rapid.SampledFrom([]string{"%s", `"%s"`, "'%s'", "“%s”"}).Draw(t, "quotes"), word)
 				}

@@ -92,7 +92,7 @@ func TestHelpFitsTerminal(t *testing.T) {
 	for _, c.Width = range []int{30, 40, 59, 60, 80, 120} {
 		for _, line := range append([]string{"/help"}, helpLinesForAllCommands()...) {
 			text := Parse(line).Run(c).Answer
-			for _, row := range strings.Split(text, "\n") {
+			for row := range strings.SplitSeq(text, "\n") {
 				if displaywidth.String(row) > c.Width {
 					t.Errorf("%s at %d: %q", line, c.Width, row)
 				}

@@ -33,10 +33,10 @@ func (f *terminalFixture) close() { f.screen.Close() }
 
 // write sends b to the emulator and feeds the emulator's replies to the editor.
 func (f *terminalFixture) write(b []byte) {
-	if i := bytes.Index(b, []byte(cursorPositionQuery)); i >= 0 && !f.silent {
-		f.write(b[:i])
+	if before, after, ok := bytes.Cut(b, []byte(cursorPositionQuery)); ok && !f.silent {
+		f.write(before)
 		at := f.screen.Cursor()
-		f.write(b[i+len(cursorPositionQuery):])
+		f.write(after)
 		f.pressKeys(fmt.Sprintf("\x1b[%d;%dR\x1b[%d;%dR", at.Y+1, at.X+1, at.Y+1, f.w))
 		return
 	}

@@ -128,16 +128,16 @@ func TestCachedOutputMatchesUncachedRendering(t *testing.T) {
 func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	typ := reflect.TypeFor[styleKey]()
 	var names []string
-	for i := range reflect.TypeFor[Style]().NumField() {
-		switch name := reflect.TypeFor[Style]().Field(i).Name; name {
+	for field := range reflect.TypeFor[Style]().Fields() {
+		switch name := field.Name; name {
 		case "Name", "Keywords", "Words": // these fields need not be in the cache key, because the messages that they affect are never cached
 		case "Zone", "Lang": // these fields affect only the timestamp, which is in the cache key as Said.Clock
 		default:
 			names = append(names, strings.ToLower(name))
 		}
 	}
-	for i := range typ.NumField() {
-		if at := slices.Index(names, strings.ToLower(typ.Field(i).Name)); at >= 0 {
+	for field := range typ.Fields() {
+		if at := slices.Index(names, strings.ToLower(field.Name)); at >= 0 {
 			names = slices.Delete(names, at, at+1)
 		}
 	}

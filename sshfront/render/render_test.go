@@ -354,7 +354,7 @@ func TestWrappingKeepsNumberWithItsUnit(t *testing.T) {
 			string(Text(nil, Style{Width: width}, "You are back after 1 h 12 min. It holds for 10 min, and 3 s more.")),
 			string(Message(nil, Style{Width: width}, "", ' ', "bob", -1, "the disk is at 80 % since 5 min", "", false)),
 		} {
-			for _, row := range strings.Split(got, "\n") {
+			for row := range strings.SplitSeq(got, "\n") {
 				if last := strings.TrimLeft(row, " "); last != "" && last[len(last)-1] >= '0' && last[len(last)-1] <= '9' {
 					t.Errorf("at %d: %q", width, got)
 				}

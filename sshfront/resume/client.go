@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"sync"
 	"time"
 
@@ -282,9 +283,7 @@ func (c *client) handleSessionEnd() {
 // resumeOnNode opens a session on a node with the current State, in the background.
 func (c *client) resumeOnNode(n *node) {
 	state := rawState{}
-	for name, value := range c.state {
-		state[name] = value
-	}
+	maps.Copy(state, c.state)
 	if c.local != nil {
 		state["gone"], _ = json.Marshal(int64(time.Since(c.local.since) / time.Second))
 	}

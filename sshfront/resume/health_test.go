@@ -89,8 +89,7 @@ func (c *distantClient) assertLogins(want string) {
 }
 
 func pause(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func TestStartDoesNotWaitForFrozenNode(t *testing.T) {

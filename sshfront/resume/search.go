@@ -62,8 +62,7 @@ func askIfReady(conn ssh.Conn) error {
 
 func (c *client) openChannel(n *node) error {
 	ch, requests, err := n.conn.OpenChannel("session", nil)
-	var refusal *ssh.OpenChannelError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*ssh.OpenChannelError](err); ok {
 		return DisconnectError(safe.Line(refusal.Message))
 	} else if err != nil {
 		return errNoAnswer

@@ -155,8 +155,7 @@ func TestLineInterruptedByKickIsHeldWhole(t *testing.T) {
 			withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
 				alice.typeAndWait("for ops al", 0)
 				r.apply(fsm.RoomKick{Session: bobSession, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-				time.Sleep(pause)
-				synctest.Wait()
+				synctest.Sleep(pause)
 				alice.typeAndWait(rest+"\r", settleTime)
 				r.checkPosted(t, alice.client, "#lobby", "")
 				alice.typeAndWait("\r", settleTime)

@@ -336,8 +336,7 @@ func (e *testEnv) performTerminalAction(t *testUser, what, place string) {
 		t.goal = s.base.timeline.Place // No switch is pending, so alice types for the place that she sees.
 	}
 	begin := func() {
-		time.Sleep(600 * time.Millisecond) // Give the user time to see the current place.
-		synctest.Wait()
+		synctest.Sleep(600 * time.Millisecond) // Give the user time to see the current place.
 		if s.base.queue.Idle() {
 			t.goal = s.base.timeline.Place
 		}

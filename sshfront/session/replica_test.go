@@ -73,8 +73,7 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 // must be called in a synctest bubble.
 func connectWithTerminal(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
 	c := startSession(host, user, key, term, nil)
-	time.Sleep(inputDelay) // The login may wait this long for type-ahead.
-	synctest.Wait()
+	synctest.Sleep(inputDelay) // The login may wait this long for type-ahead.
 	return c
 }
 

@@ -40,8 +40,7 @@ const (
 // typeAndWait sends input, and lets time pass.
 func (c *client) typeAndWait(keys string, pause time.Duration) {
 	c.typeInput(keys)
-	time.Sleep(pause)
-	synctest.Wait()
+	synctest.Sleep(pause)
 }
 
 func connectCarol(r *testEnv, roundTrip time.Duration, was *resume.State) *client {

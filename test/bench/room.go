@@ -68,7 +68,7 @@ func (b *bench) roomLoads() []roomLoad { return []roomLoad{{b.users, 25}, {b.use
 // measureRooms measures each room load on three nodes.
 func measureRooms(b *bench) error {
 	for _, room := range b.roomLoads() {
-		ours, bare, err := compareWithBareServer(b, 3, func(g *processGroup, c *clientPool) (trafficStats, error) {
+		ours, bare, err := b.compareWithBareServer(3, func(g *processGroup, c *clientPool) (trafficStats, error) {
 			if err := c.addListeners(g.clientAddrs(), 0, room.users, loginConcurrency); err != nil {
 				return trafficStats{}, err
 			}

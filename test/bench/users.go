@@ -16,7 +16,7 @@ const (
 // compareWithBareServer runs a measurement twice, on a moniker cluster and on a single bare SSH server. The callback
 // receives a client pool whose speakers (the clients that post messages) are already connected to the first two
 // nodes.
-func compareWithBareServer[T any](b *bench, nodes int, measure func(*processGroup, *clientPool) (T, error)) (ours, bare T, err error) {
+func (b *bench) compareWithBareServer[T any](nodes int, measure func(*processGroup, *clientPool) (T, error)) (ours, bare T, err error) {
 	with := func(result *T, padTo int, start func(*processGroup) error) error {
 		return b.withGroup(func(g *processGroup) (err error) {
 			c := newClientPool()
@@ -44,7 +44,7 @@ type perUserCost struct{ firstLoginCPU, loginCPU, deliveryCPU, memoryKiB, rssKiB
 
 // measurePerUserCost measures CPU and memory per user on a single node, with all users in one room.
 func measurePerUserCost(b *bench) error {
-	ours, bare, err := compareWithBareServer(b, 1, func(g *processGroup, c *clientPool) (cost perUserCost, err error) {
+	ours, bare, err := b.compareWithBareServer(1, func(g *processGroup, c *clientPool) (cost perUserCost, err error) {
 		if c.padTo == 0 { // exclude keepalives from moniker's measurement, because the bare server sends none
 			if err := g.slowDownKeepalives(); err != nil {
 				return cost, err
@@ -130,7 +130,7 @@ func (g *processGroup) measureDeliveryCPU(c *clientPool, users int, duration tim
 func measureReconnectStorm(b *bench) error {
 	type storm struct{ last, p99, elections float64 }
 	others := b.users / 5
-	ours, bare, err := compareWithBareServer(b, 3, func(g *processGroup, c *clientPool) (s storm, err error) {
+	ours, bare, err := b.compareWithBareServer(3, func(g *processGroup, c *clientPool) (s storm, err error) {
 		displaced := newClientPool()
 		defer displaced.disconnect()
 		if err := c.addListeners(g.clientAddrs()[:min(2, len(g.nodes))], b.users, others, loginConcurrency); err != nil {

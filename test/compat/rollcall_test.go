@@ -75,7 +75,7 @@ func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 		Want(t, 0, "5 of 11 have answered alice's call", "Missing: bob, hugo, ines, jon, kim, lena.")
 	checkMissing("rollcall --json lobby "+call, `"answered":["carol","dave","erin","frank","gina"],"missing":["bob","hugo","ines","jon","kim","lena"]}`)
 
-	for _, user := range strings.Fields("bob hugo ines jon kim lena") {
+	for user := range strings.FieldsSeq("bob hugo ines jon kim lena") {
 		old.mustExec(user, "send lobby sorry I am late")
 	}
 	asker.mustExec("alice", "rollcall --wait 1m lobby "+call).Want(t, 0, "11 of 11 have answered")

@@ -107,8 +107,7 @@ func runSession(client *ssh.Client, run func(*ssh.Session) error) (rig.Result, e
 	s.Stdout, s.Stderr = &out, &errs
 	err = run(s)
 	r := rig.Result{Out: out.String(), Err: errs.String()}
-	var exit *ssh.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*ssh.ExitError](err); ok {
 		r.Exit, err = exit.ExitStatus(), nil
 	}
 	return r, err

@@ -129,8 +129,7 @@ func (h *harness) repairContext() context.Context { return h.timeoutContext(repa
 
 // advanceTime advances virtual time by d. Afterwards no node touches a file until the caller blocks.
 func (h *harness) advanceTime(d time.Duration) {
-	time.Sleep(d) // virtual time
-	synctest.Wait()
+	synctest.Sleep(d) // virtual time
 }
 
 // eventually calls try until it returns nil, for repairTimeout at most.

@@ -205,7 +205,7 @@ func (d outageDay) setUpTeam() {
 	for _, user := range []string{"alice", "erin", "jon"} {
 		laptop.run(loginLine("ssh -p 2222", user, "chat2"), "hello\n").Want(d.T, exitOK)
 	}
-	for _, user := range strings.Fields("bob carol dave kim frank gina hugo ines") {
+	for user := range strings.FieldsSeq("bob carol dave kim frank gina hugo ines") {
 		answer := laptop.run(loginLine("ssh -p 2222", user, "chat2"), "/set push text\n").Want(d.T, exitOK)
 		d.phones[user] = &laptop.start("curl -sSN "+outageNtfy+"/"+findTopic(d.T, outageNtfy, answer.Out)+"/json", `"open"`).Out
 	}

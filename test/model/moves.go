@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // MoveKind is a kind of move.
 type MoveKind uint8
 
@@ -175,16 +177,12 @@ func (x *possibleMoves) isInFlight(c Cmd) bool {
 			return true
 		}
 	}
-	for _, o := range x.Leader.Batch[:x.Leader.BatchN] {
-		if same(o) {
-			return true
-		}
+	if slices.ContainsFunc(x.Leader.Batch[:x.Leader.BatchN], same) {
+		return true
 	}
 	for _, e := range x.Leader.Pending[:x.Leader.PendingN] {
-		for _, o := range e.Cmds[:e.N] {
-			if same(o) {
-				return true
-			}
+		if slices.ContainsFunc(e.Cmds[:e.N], same) {
+			return true
 		}
 	}
 	return false

@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // transition is the context for applying one move to a State.
 type transition struct {
 	*State
@@ -41,12 +43,7 @@ func (w *transition) graceDeadline(m *StateMachine, k uint8) uint8 {
 
 // isHeld reports whether any session holds nickname k.
 func (m *StateMachine) isHeld(k uint8) bool {
-	for _, on := range m.SessionNick[1:] {
-		if on == k {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(m.SessionNick[1:], k)
 }
 
 // hasDueExpiry reports whether a Tick at the given time would expire a lease or a grace period.

@@ -103,8 +103,7 @@ func (ns *nodes) serving() *sim.Node {
 func (ns *nodes) wait(d time.Duration) {
 	for ; d > 0; d -= time.Second {
 		ns.serving()
-		time.Sleep(min(d, time.Second))
-		synctest.Wait()
+		synctest.Sleep(min(d, time.Second))
 	}
 }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -53,12 +54,7 @@ func (l *logCollector) awaitLine(c *Cluster, n *Node, want string) {
 	c.T.Helper()
 	re := regexp.MustCompile(want)
 	c.Await(fmt.Sprintf("the log of %s has %q", n.Name, want), func() bool {
-		for _, line := range l.nodeLines(n.Name) {
-			if re.MatchString(line) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(l.nodeLines(n.Name), re.MatchString)
 	})
 }
 

@@ -123,8 +123,7 @@ func TestWaitForNextSampleIsNoProcessPause(t *testing.T) {
 		go m.Run(t.Context())
 		synctest.Wait()
 		n.clock.Advance(stableCheckInterval + logPauseAfter - time.Millisecond)
-		time.Sleep(stableCheckInterval)
-		synctest.Wait()
+		synctest.Sleep(stableCheckInterval)
 		if got := log.String(); strings.Contains(got, "did not run") {
 			t.Errorf("logged\n%s", got)
 		}

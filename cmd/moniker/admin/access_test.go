@@ -28,7 +28,7 @@ func TestOnlyListedKeysAndOperatorsLogIn(t *testing.T) {
 	long.SkipIfShort(t, "it runs hundreds of commands")
 	long.ReduceRandomCases()
 	var keys []id.Fingerprint
-	for _, comment := range strings.Fields("a b c d e f g") {
+	for comment := range strings.FieldsSeq("a b c d e f g") {
 		keys = append(keys, keyFingerprint(comment))
 	}
 	rapid.Check(t, func(rt *rapid.T) {

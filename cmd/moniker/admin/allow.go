@@ -132,7 +132,7 @@ func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 	if !c.json {
 		defer c.printWarnings(exceptions)
 	}
-	return showList(c, all, []column[allowedKeyJSON]{
+	return c.showList(all, []column[allowedKeyJSON]{
 		{title: "KEY", cell: func(a allowedKeyJSON) string { return string(a.Key) }},
 		{title: "NAME", cell: func(a allowedKeyJSON) string { return a.Nick.orDash() }},
 		{title: "NOTE", cell: func(a allowedKeyJSON) string { return a.Note.orDash() }},

@@ -98,7 +98,7 @@ func (c *call) runAudit(cmd *cobra.Command, f auditFilter) error {
 	if f.last > 0 {
 		all = all[max(0, len(all)-f.last):]
 	}
-	return showList(c, all, []column[auditEntryJSON]{
+	return c.showList(all, []column[auditEntryJSON]{
 		{title: "TIME (UTC)", cell: func(a auditEntryJSON) string { return a.Time.format(now) }},
 		{title: "BY", cell: auditEntryJSON.actorName},
 		{title: "FROM", cell: auditEntryJSON.origin},

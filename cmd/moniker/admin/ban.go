@@ -258,7 +258,7 @@ func (c *call) runBanList(cmd *cobra.Command, spec banCommandSpec) error {
 	if err != nil {
 		return err
 	}
-	return showList(c, all, []column[banJSON]{
+	return c.showList(all, []column[banJSON]{
 		{title: "WHO", cell: banJSON.targetName},
 		{title: "KEY", cell: func(b banJSON) string { return nullString(shortKey(b.Identity)).orDash() }},
 		{title: "LEFT", cell: banJSON.timeLeft},

@@ -53,8 +53,7 @@ func runConcurrently[T any](items []T, f func(T) error) []error {
 // partialFailureError adapts err for a command that may have applied only some of its changes. It replaces the hint
 // and changes the exit status cli.NoLeader to cli.Failed.
 func partialFailureError(err error, hint string) error {
-	var e *cli.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*cli.Error](err); ok {
 		e.Do = hint
 		if e.Exit == cli.NoLeader { // the exit status cli.NoLeader would wrongly indicate that nothing was changed
 			e.Exit = cli.Failed
@@ -66,8 +65,7 @@ func partialFailureError(err error, hint string) error {
 // withNothingChangedHint prepends "Nothing was changed." to the hint of err. It is used when a command with several
 // changes is rejected as a whole.
 func withNothingChangedHint(err error) error {
-	var e *cli.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*cli.Error](err); ok {
 		e.Do = strings.TrimSpace("Nothing was changed. " + e.Do)
 	}
 	return err

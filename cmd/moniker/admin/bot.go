@@ -56,7 +56,7 @@ func (c *call) runBotList(cmd *cobra.Command, _ []string) error {
 	}); err != nil {
 		return err
 	}
-	return showList(c, bots, []column[botJSON]{
+	return c.showList(bots, []column[botJSON]{
 		{title: "NAME", cell: func(b botJSON) string { return string(b.Nick) }},
 		{title: "KEY", cell: func(b botJSON) string { return shortKey(b.Identity) }},
 		{title: "ONLINE", cell: func(b botJSON) string { return yesNo(b.Online) }},

@@ -45,7 +45,7 @@ func (c *call) runCAShow(cmd *cobra.Command, _ []string) error {
 			Do: "Try again in a moment, or ask another node.",
 		}
 	}
-	return showList(c, nodes, []column[nodeCAJSON]{
+	return c.showList(nodes, []column[nodeCAJSON]{
 		{title: "NODE", cell: func(n nodeCAJSON) string { return n.Node }},
 		{title: "CA", cell: func(n nodeCAJSON) string { return n.Fingerprint.orDash() }},
 		{title: "HAS KEY", cell: func(n nodeCAJSON) string {

@@ -28,7 +28,7 @@ func (r fakeResolver) LookupNetIP(ctx context.Context, _, host string) (ips []ne
 		<-ctx.Done()
 		return nil, &net.DNSError{Name: host, Err: "i/o timeout", IsTimeout: true}
 	}
-	for _, ip := range strings.Fields(r[host]) {
+	for ip := range strings.FieldsSeq(r[host]) {
 		ips = append(ips, netip.MustParseAddr(ip))
 	}
 	return ips, nil

@@ -109,7 +109,7 @@ func (c *call) runHostKeyPending(cmd *cobra.Command, _ []string) error {
 	} else {
 		l = measureHostKeyAdoption(c.node, id.Fingerprint(keys.Next))
 	}
-	return showList(c, l.pending, l.columns())
+	return c.showList(l.pending, l.columns())
 }
 
 // describeHostKeys returns the fingerprints and known_hosts lines of the keys. It leaves the user counts unset.

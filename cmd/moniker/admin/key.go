@@ -92,7 +92,7 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 		columns = append(columns, column[keyJSON]{title: "NOTE", cell: func(k keyJSON) string { return k.Note.orDash() }})
 	}
 	defer c.printWarnings(warnings)
-	return showList(c, keys, columns)
+	return c.showList(keys, columns)
 }
 
 // retiredKeyWarnings names the removed keys of a user that may still log in with a certificate.

@@ -287,7 +287,7 @@ func (c *call) applyListChanges(ctx context.Context, l keyList, changes []change
 }
 
 func (c *call) showChanges(changes []changeJSON) error {
-	return showList(c, changes, []column[changeJSON]{
+	return c.showList(changes, []column[changeJSON]{
 		{title: "CHANGE", cell: func(ch changeJSON) string { return ch.Change }},
 		{title: "KEY", cell: func(ch changeJSON) string { return string(ch.Key) }},
 		{title: "NAME", cell: func(ch changeJSON) string { return ch.Nick.orDash() }},

@@ -99,7 +99,7 @@ func (c *call) runMotdShow(cmd *cobra.Command, _ []string) error {
 	if j.Text != "" {
 		rows = append(rows, j)
 	}
-	return showTable(c, j, rows, []column[motdJSON]{
+	return c.showTable(j, rows, []column[motdJSON]{
 		{title: "SINCE (UTC)", cell: func(m motdJSON) string { return m.Since.format(now) }},
 		{title: "BY", cell: func(m motdJSON) string { return formatActor(m.By) }},
 		{title: "TEXT", cell: func(m motdJSON) string { return strings.ReplaceAll(string(m.Text), "\n", "⏎") }},

@@ -68,7 +68,7 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 	}
 	names = append(names, slices.Concat(groups[:]...)...)
 	slices.SortFunc(names, func(a, b nickJSON) int { return cmp.Compare(a.Nick, b.Nick) })
-	return showList(c, names, []column[nickJSON]{
+	return c.showList(names, []column[nickJSON]{
 		{title: "NAME", cell: func(n nickJSON) string { return n.Nick }},
 		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
 		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
@@ -182,7 +182,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 	for _, e := range changes {
 		events = append(events, ownerLogEntryToJSON(e))
 	}
-	return showList(c, events, []column[eventJSON]{
+	return c.showList(events, []column[eventJSON]{
 		{title: "TIME (UTC)", cell: func(e eventJSON) string { return e.Time.format(now) }},
 		{title: "EVENT", cell: func(e eventJSON) string { return e.Event }},
 		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},

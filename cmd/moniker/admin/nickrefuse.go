@@ -78,7 +78,7 @@ func (c *call) runNickRefusedList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return showList(c, all, []column[refusedNickJSON]{
+	return c.showList(all, []column[refusedNickJSON]{
 		{title: "NAME", cell: func(n refusedNickJSON) string { return n.Nick }},
 		{title: "TO", cell: func(n refusedNickJSON) string {
 			if n.Identity == "" {

@@ -135,7 +135,7 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return showTable(c, operators, rows, []column[row]{
+	return c.showTable(operators, rows, []column[row]{
 		{title: "KEY", cell: func(r row) string { return string(r.key) }},
 		{title: "NOTE", cell: func(r row) string { return cmp.Or(r.Note, r.keyNote).orDash() }},
 		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.format(now) }},

@@ -117,7 +117,7 @@ func (c *call) runRoomList(cmd *cobra.Command, closed bool) error {
 		}
 	}
 	hasDefault := slices.ContainsFunc(rooms, func(r roomJSON) bool { return r.Default })
-	return showList(c, rooms, roomColumns(closed, err == nil, hasDefault))
+	return c.showList(rooms, roomColumns(closed, err == nil, hasDefault))
 }
 
 func roomColumns(closed, archived, hasDefault bool) []column[roomJSON] {

@@ -52,7 +52,7 @@ func (c *call) runSessionList(cmd *cobra.Command, _ []string) error {
 	slices.SortFunc(sessions, func(a, b sessionJSON) int {
 		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Since, b.Since), cmp.Compare(a.ID, b.ID))
 	})
-	return showList(c, sessions, []column[sessionJSON]{
+	return c.showList(sessions, []column[sessionJSON]{
 		{title: "SESSION", cell: func(s sessionJSON) string { return s.ID }},
 		{title: "NAME", cell: func(s sessionJSON) string { return s.Nick }},
 		{title: "NODE", cell: func(s sessionJSON) string { return s.Node }},

@@ -71,7 +71,7 @@ func (c *call) runSettingList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return showList(c, all, []column[settingJSON]{
+	return c.showList(all, []column[settingJSON]{
 		{title: "SETTING", cell: func(s settingJSON) string { return string(s.Name) }},
 		{title: "VALUE", right: true, cell: func(s settingJSON) string { return s.Value }},
 		{title: "DEFAULT", right: true, cell: func(s settingJSON) string { return s.Default }},

@@ -38,12 +38,12 @@ func newTable[T any](items []T, columns []column[T]) render.Table {
 }
 
 // showList writes items as a table, or as a JSON array if the call asks for JSON.
-func showList[T any](c *call, items []T, columns []column[T]) error {
-	return showTable(c, items, items, columns)
+func (c *call) showList[T any](items []T, columns []column[T]) error {
+	return c.showTable(items, items, columns)
 }
 
 // showTable writes rows as a table. If the call asks for JSON, it writes jsonValue instead.
-func showTable[T any](c *call, jsonValue any, rows []T, columns []column[T]) error {
+func (c *call) showTable[T any](jsonValue any, rows []T, columns []column[T]) error {
 	if c.json {
 		return c.showJSON(jsonValue)
 	}

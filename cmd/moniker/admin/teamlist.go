@@ -103,7 +103,7 @@ func (c *call) runTeamList(cmd *cobra.Command) error {
 	if !c.json {
 		defer fmt.Fprintln(c.Stdout, summarizeTeam(members))
 	}
-	return showList(c, members, []column[teamMemberJSON]{
+	return c.showList(members, []column[teamMemberJSON]{
 		{title: "NAME", cell: func(m teamMemberJSON) string { return m.Nick }},
 		{title: "LAST LOGIN", cell: func(m teamMemberJSON) string { return m.formatLastLogin(now) }},
 		{title: "PUSH", cell: func(m teamMemberJSON) string {

@@ -133,7 +133,7 @@ func (c *call) showTeamChanges(j teamSyncJSON) error {
 	if len(j.Changes) == 0 && !c.json {
 		return nil
 	}
-	return showTable(c, j, j.Changes, []column[teamChangeJSON]{
+	return c.showTable(j, j.Changes, []column[teamChangeJSON]{
 		{title: "CHANGE", cell: func(ch teamChangeJSON) string { return string(ch.Change) }},
 		{title: "NAME", cell: func(ch teamChangeJSON) string { return ch.Nick.orDash() }},
 		{title: "KEY", cell: func(ch teamChangeJSON) string { return nullString(shortKey(ch.Key)).orDash() }},

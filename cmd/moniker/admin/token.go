@@ -112,7 +112,7 @@ func (c *call) runTokenList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return showList(c, tokens, []column[tokenJSON]{
+	return c.showList(tokens, []column[tokenJSON]{
 		{title: "TOKEN", cell: func(k tokenJSON) string { return k.ID }},
 		{title: "ROLE", cell: func(k tokenJSON) string { return k.Role }},
 		{title: "LEFT", cell: func(k tokenJSON) string { return formatTimeLeft(k.Expires) }},
@@ -193,7 +193,7 @@ func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
 			own = "a secret"
 		}
 	}
-	return showTable(c, j, []secretJSON{j}, []column[secretJSON]{
+	return c.showTable(j, []secretJSON{j}, []column[secretJSON]{
 		{title: "SECRET", cell: func(s secretJSON) string { return s.State }},
 		{title: "THIS NODE HAS", cell: func(secretJSON) string { return own }},
 		{title: "REMOVED NAMES", cell: func(s secretJSON) string { return cmp.Or(strings.Join(s.BannedNodes, ", "), "-") }},

@@ -38,11 +38,9 @@ func loadOrCreateSecret(path, defaultName string) (secret, _ string, err error) 
 		text = rand.Text()
 		err = cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), createSecretFile(path, text+"\n"))
 	}
-	var cliErr *cli.Error
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return "", "", cli.Failf("", "%s cannot be used: %v.", cli.Path(path), pathErr.Err)
-	} else if errors.As(err, &cliErr) {
+	} else if _, ok := errors.AsType[*cli.Error](err); ok {
 		return "", "", err
 	}
 	isInvalid := func(r rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789-_+/=.", r) }

@@ -219,8 +219,7 @@ func listenError(addr string, err error, hint string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return cli.Failf(hint, "%s is in use by another program.", addr)
 	}
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return cli.Failf(hint, "cannot listen on %s: %s.", addr, errno.Error())
 	}
 	return cli.Failf(hint, "cannot listen on %s.", addr)

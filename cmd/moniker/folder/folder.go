@@ -263,16 +263,13 @@ func fsErrorHint(dir string, err error) string {
 
 // fsErrorText returns the text of a file system error without the operation and the path.
 func fsErrorText(err error) string {
-	var p *fs.PathError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		return p.Err.Error()
 	}
-	var l *os.LinkError
-	if errors.As(err, &l) {
+	if l, ok := errors.AsType[*os.LinkError](err); ok {
 		return l.Err.Error()
 	}
-	var s *os.SyscallError
-	if errors.As(err, &s) {
+	if s, ok := errors.AsType[*os.SyscallError](err); ok {
 		return s.Err.Error()
 	}
 	return err.Error()

@@ -164,8 +164,7 @@ func (e *OutputError) Error() string { return e.Unwrap().Error() }
 // Unwrap returns the *cli.Error to show to the user.
 func (e *OutputError) Unwrap() error {
 	cause := e.Err
-	var errno syscall.Errno
-	if errors.As(cause, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](cause); ok {
 		cause = errno
 	}
 	return unknownOutcomeError(fmt.Sprintf("cannot write to standard output: %s.", cause))

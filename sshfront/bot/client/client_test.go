@@ -53,7 +53,7 @@ func TestUnknownEventTypeIsDelivered(t *testing.T) {
 func TestInFlightRequestsAreLimitedAndResentInOrder(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		var results []chan error
-		for _, id := range strings.Fields("a b c d e f") {
+		for id := range strings.FieldsSeq("a b c d e f") {
 			results = append(results, s.startRequest(Request{Do: "say", ID: id}))
 		}
 		p, _ := s.accept()
@@ -66,7 +66,7 @@ func TestInFlightRequestsAreLimitedAndResentInOrder(t *testing.T) {
 		p.conn.Close()
 		p = s.login()
 		s.assertEqual("at the next node", p.drainRequestIDs(), "b c d e")
-		for _, id := range strings.Fields("b c d e f") {
+		for id := range strings.FieldsSeq("b c d e f") {
 			p.sendDone(id)
 		}
 		s.assertEqual("at last", p.drainRequestIDs(), "f")
@@ -93,7 +93,7 @@ func TestGeneratedRequestIDIsStableAcrossReconnect(t *testing.T) {
 func TestSlashCommandIsNotResent(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		written := s.startRequest(Request{Do: "command", ID: "a"})
-		for _, id := range strings.Fields("b c d") {
+		for id := range strings.FieldsSeq("b c d") {
 			s.startRequest(Request{Do: "say", ID: id})
 		}
 		s.startRequest(Request{Do: "command", ID: "e"})
@@ -159,7 +159,7 @@ func TestCancelledRequestCountsAsInFlightUntilAnswered(t *testing.T) {
 	runClientTest(t, Config{}, func(s *clientFixture) {
 		p := s.login()
 		s.startRequest(Request{Do: "say", ID: "a"})
-		for _, id := range strings.Fields("b c d e") {
+		for id := range strings.FieldsSeq("b c d e") {
 			ctx, cancel := context.WithTimeout(s.Context(), time.Second)
 			_, err := s.Do(ctx, Request{Do: "say", ID: id})
 			cancel()

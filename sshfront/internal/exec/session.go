@@ -73,7 +73,7 @@ func (s *session) ensureLoggedIn() error {
 
 // receiveOrWake blocks until it receives from the channel, the deadline passes, or the session's maintain method
 // needs to be called. A zero deadline means no deadline.
-func receiveOrWake[T any](s *session, from <-chan T, deadline time.Time) (v T, received bool) {
+func (s *session) receiveOrWake[T any](from <-chan T, deadline time.Time) (v T, received bool) {
 	if deadline.IsZero() || (!s.due.IsZero() && s.due.Before(deadline)) {
 		deadline = s.due
 	}
@@ -92,23 +92,23 @@ func receiveOrWake[T any](s *session, from <-chan T, deadline time.Time) (v T, r
 	return v, false
 }
 
-func (s *session) awaitWakeUp(deadline time.Time) { receiveOrWake[any](s, nil, deadline) }
+func (s *session) awaitWakeUp(deadline time.Time) { s.receiveOrWake[any](nil, deadline) }
 
 // receive waits for a value from the channel and maintains the session in the meantime. It gives up at the deadline,
 // unless the deadline is zero.
-func receive[T any](s *session, from <-chan T, deadline time.Time) (v T, received bool, err error) {
+func (s *session) receive[T any](from <-chan T, deadline time.Time) (v T, received bool, err error) {
 	for !received && (deadline.IsZero() || time.Now().Before(deadline)) {
 		if err := s.maintain(); err != nil {
 			return v, false, err
 		}
-		v, received = receiveOrWake(s, from, deadline)
+		v, received = s.receiveOrWake(from, deadline)
 	}
 	return v, received, nil
 }
 
 // sleep waits for d and maintains the session in the meantime.
 func (s *session) sleep(d time.Duration) error {
-	_, _, err := receive[any](s, nil, time.Now().Add(d))
+	_, _, err := s.receive[any](nil, time.Now().Add(d))
 	return err
 }
 
@@ -127,7 +127,7 @@ func (k sessionWriter) Write(b []byte) (int, error) {
 		_, err := k.w.Write(own)
 		done <- err
 	})
-	failed, _, err := receive(k.s, done, time.Time{})
+	failed, _, err := k.s.receive(done, time.Time{})
 	if err = cmp.Or(err, failed); err != nil {
 		return 0, err
 	}

@@ -53,8 +53,7 @@ func WithTwoNodes(t *testing.T, f func(o TwoNodeFixture)) {
 func (f TwoNodeFixture) Press(at Terminal, keys ...string) {
 	for _, k := range keys {
 		at.Type(k)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 	}
 }
 

@@ -123,8 +123,7 @@ func (r *Refusal) withHint(format string, args ...any) *Refusal {
 
 // AsRefusal returns the Refusal that err wraps. Any other error is converted to a Refusal with the code BadName.
 func AsRefusal(err error) *Refusal {
-	var r *Refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r
 	}
 	return newRefusal(fsm.BadName, "%s", err)

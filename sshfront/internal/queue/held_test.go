@@ -76,8 +76,7 @@ func TestEnterConfirmsHeldLineOnlyAfterHalfSecondWithoutEnter(t *testing.T) {
 			time.Sleep(499 * time.Millisecond)
 			alice.Type("\r")
 		}
-		time.Sleep(500 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(500 * time.Millisecond)
 		o.AssertAlicePosted("#lobby")
 		o.Press(alice, "\r")
 		o.AssertAlicePosted("#lobby", "one")

@@ -34,8 +34,7 @@ func checkPrinted(o fronttest.TwoNodeFixture, out *fake.Tape, times int, step fu
 
 // sleepOneMinute lets a minute of virtual time pass.
 func sleepOneMinute() {
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 }
 
 // postContext posts the three messages that every return to #ops prints again.

@@ -61,7 +61,7 @@ func Names() []string {
 	var all []string
 	for line := range strings.Lines(strings.TrimSpace(zoneNames)) {
 		region, cities, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		for _, city := range strings.Fields(cities) {
+		for city := range strings.FieldsSeq(cities) {
 			all = append(all, region+"/"+city)
 		}
 	}

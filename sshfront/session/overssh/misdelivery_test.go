@@ -149,8 +149,7 @@ func TestMultilinePasteAfterMsgCommandStaysPrivate(t *testing.T) {
 			o.Press(alice, "/msg bob ")
 			for read := range strings.SplitSeq(reads, "|") {
 				alice.Type(read)
-				time.Sleep(20 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(20 * time.Millisecond)
 			}
 			o.Press(alice, "", "\r", "hello\r")
 			o.AssertAlicePosted(aliceConversationWith("bob"), "host", "user\n/etc/key")

@@ -138,8 +138,7 @@ func TestResumeInRejoinedRoomShowsItsMessagesOnce(t *testing.T) {
 		alice.MakeNodeUnreachable("n1")
 		o.Press(o.H2.LogIn("alice"), "", "/part #ops\r", "/join #ops\r", "/quit\r")
 		o.Press(o.Bob, "news\r")
-		time.Sleep(70 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(70 * time.Second)
 		alice.MakeNodeReachable("n1")
 		if out := alice.WaitForText("reconnected"); strings.Count(out, "news") != 1 || strings.Contains(out, "Back after") {
 			o.T.Errorf("alice sees %q", out)

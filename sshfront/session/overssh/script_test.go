@@ -69,8 +69,7 @@ func TestEmptyRowsOfScriptConfirmNothing(t *testing.T) {
 		script := o.H1.LogInToLobby("alice")
 		for _, row := range []string{"/join #a,#b", "one", "", "", "", "\ttwo"} {
 			script.Type(row + "\r")
-			time.Sleep(200 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(200 * time.Millisecond)
 		}
 		o.AssertAlicePosted("#lobby")
 	})

@@ -146,8 +146,7 @@ func (n *node) readStoredState(ctx context.Context, at uint64) (b autopsy.NodeSt
 	defer cancel()
 	cmd := exec.CommandContext(ctx, n.latestProcess().program.path, "--dir", n.dir, "--autopsy", strconv.FormatUint(at, 10))
 	out, err := cmd.Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return b, errors.New(strings.TrimSpace(string(exit.Stderr)))
 	}
 	if err != nil {

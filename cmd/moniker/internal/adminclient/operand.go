@@ -91,8 +91,7 @@ func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) 
 		name, _ = admin.FileIn(kind, word)
 		file, err := os.Open(cli.ExpandPath(name))
 		if err != nil {
-			var pathErr *fs.PathError
-			if errors.As(err, &pathErr) {
+			if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 				err = pathErr.Err
 			}
 			return "", &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("cannot read %s: %s.", name, err)}

@@ -70,7 +70,7 @@ func assertReplacement(t *testing.T, earlier, next, refusal string) {
 		io.WriteString(r.Stdout, next)
 		answer, _ := io.ReadAll(r.Stdin) // the node makes a sentence of a reason
 		if (string(answer) == admin.Saved) != (refusal == "") || bytes.HasSuffix(answer, []byte(".")) {
-			t.Errorf("the node is told %q", answer)
+			t.Errorf("the client answers %q", answer)
 		}
 		return cli.Done
 	})

@@ -36,12 +36,10 @@ func WithExitStatus(err error) error {
 	if err == nil || errors.As(err, &known) {
 		return err
 	}
-	var twin cluster.TwinError
-	if errors.As(err, &twin) {
+	if twin, ok := errors.AsType[cluster.TwinError](err); ok {
 		return cli.Failf("Only one process may run with a node's data directory. For another node, use an empty data directory and a new join token: moniker admin token create", "%s.", twin.Error())
 	}
-	var unusable *store.Error
-	if errors.As(err, &unusable) {
+	if unusable, ok := errors.AsType[*store.Error](err); ok {
 		return cli.Failf(unusable.Do, "%s.", unusable.What)
 	}
 	if errors.Is(err, cluster.ErrRemoved) {

@@ -107,7 +107,7 @@ func TestUnsupportedModesAreRefusedAndOthersApplied(t *testing.T) {
 	alice.sendAndExpect("MODE #ops +fo bob alice", "472 alice f ...", "NOTICE #ops :+f was not done...", "NOTICE #ops :The rest...: o bob alice")
 	// irssi sends "+k mine" in this form
 	alice.sendAndExpect("MODE #ops +kmine", "472 alice k ...", "NOTICE #ops :+k was not done...", "NOTICE #ops :The rest...: mine")
-	for _, letter := range strings.Split("klvheI", "") {
+	for letter := range strings.SplitSeq("klvheI", "") {
 		alice.sendAndExpect("MODE #ops +"+letter+"o bob alice", "472 alice "+letter+" ...", "NOTICE #ops :+"+letter+" was not done...")
 	}
 	bob.expect()

@@ -245,7 +245,7 @@ func TestDirectMessagesNeverGoToLaterOwnerOfNick(t *testing.T) {
 	mallory.sync()
 	alice.expect(":bob[...] JOIN #lobby")
 	mallory.sync("PRIVMSG alice :it is me")
-	alias := strings.Split(alice.expect(":bob[...] PRIVMSG alice :it is me")[0][1:], "!")[0]
+	alias, _, _ := strings.Cut(alice.expect(":bob[...] PRIVMSG alice :it is me")[0][1:], "!")
 	for _, target := range []string{"bob", "@BOB", "bob:", "ｂｏｂ"} {
 		alice.sendAndExpect("PRIVMSG "+target+" :secret", "404 alice ... :Not sent, because ... is another user now. ... "+alias)
 	}

@@ -40,8 +40,7 @@ func (s *session) countUnsentIfDisconnected() {
 // refusalCodeAndText returns the moniker-json error code and the text of a refusal. It returns empty strings for any
 // other error.
 func refusalCodeAndText(err error) (code, text string) {
-	var refusal *client.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		return refusal.Code, refusal.Text
 	}
 	return "", ""

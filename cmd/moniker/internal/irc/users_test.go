@@ -123,7 +123,7 @@ func TestBridgeBehavesAsItsISupportTokensAdvertise(t *testing.T) {
 			t.Errorf("%s with two targets gets %q", command, all)
 		}
 	}
-	for _, letter := range strings.Split("abcdefghijklmnpqrstuvwxyzIR", "") {
+	for letter := range strings.SplitSeq("abcdefghijklmnpqrstuvwxyzIR", "") {
 		all := strings.Join(alice.sync("MODE #a +"+letter), "\n")
 		if strings.Contains(all, " 472 ") == strings.Contains(tokens["CHANMODES"], letter) {
 			t.Errorf("CHANMODES=%s, and +%s gets %s", tokens["CHANMODES"], letter, all)

@@ -32,11 +32,9 @@ func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 					defer close(done)
 					m.run(n, stopping, ended)
 				}()
-				time.Sleep(c.readyAt) // virtual time, in which the watchdog is pinged every 12 s
-				synctest.Wait()
+				synctest.Sleep(c.readyAt) // virtual time, in which the watchdog is pinged every 12 s
 				close(n.ready)
-				time.Sleep(40*time.Second - c.readyAt)
-				synctest.Wait()
+				synctest.Sleep(40*time.Second - c.readyAt)
 				close(stopping)
 				time.Sleep(10 * time.Second)
 				close(ended)

@@ -143,8 +143,7 @@ func queryOpenSSHConfig(ssh string, t target, o Options) (config, error) {
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
-		var failed *exec.ExitError
-		if !errors.As(err, &failed) {
+		if _, ok := errors.AsType[*exec.ExitError](err); !ok {
 			return nil, cli.Failf("", "ssh cannot be run: %s.", err)
 		}
 		return nil, cli.Failf(strings.TrimSpace(errs.String()), "ssh cannot read its configuration.")

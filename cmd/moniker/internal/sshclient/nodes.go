@@ -123,8 +123,8 @@ func parseNodeList(list string, o Options) ([]target, error) {
 // parseTarget parses [USER@]HOST[:PORT] or the equivalent ssh:// URL.
 func parseTarget(text string) (t target, ok bool) {
 	text, isLink := strings.CutPrefix(text, "ssh://")
-	if i := strings.LastIndexByte(text, '@'); i >= 0 {
-		t.user, text = text[:i], text[i+1:]
+	if user, host, ok := strings.CutLast(text, "@"); ok {
+		t.user, text = user, host
 	}
 	if isLink {
 		var err error

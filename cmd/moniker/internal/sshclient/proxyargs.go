@@ -65,13 +65,13 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 		owner = h // its name matches safeHostName, which matters because ssh passes the hops to a shell
 	}
 	last := owner.expandProxyTokens(hops, owner.name)
-	if i := strings.LastIndexByte(last, ','); i >= 0 {
-		args = append(args, "-J", last[:i])
-		last = last[i+1:]
+	if earlier, hop, ok := strings.CutLast(last, ","); ok {
+		args = append(args, "-J", earlier)
+		last = hop
 	}
-	if i := strings.LastIndexByte(last, '@'); i >= 0 {
-		args = append(args, "-l", last[:i])
-		last = last[i+1:]
+	if user, host, ok := strings.CutLast(last, "@"); ok {
+		args = append(args, "-l", user)
+		last = host
 	}
 	if name, port, err := net.SplitHostPort(last); err == nil {
 		args = append(args, "-p", port)

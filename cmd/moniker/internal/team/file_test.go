@@ -48,8 +48,7 @@ var secondLines = map[string]string{
 }
 
 func describeParsed(users []*User, err error) string {
-	var refusal *pubkey.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*pubkey.Error](err); ok {
 		return fmt.Sprintf("refused: %v. %s", refusal, refusal.Do)
 	}
 	last := users[len(users)-1]

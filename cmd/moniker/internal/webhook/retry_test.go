@@ -236,8 +236,7 @@ func TestRandomRetriesAreNeitherLostNorMultiplied(t *testing.T) {
 				time.Sleep(time.Duration(r.Int64N(int64(15 * time.Second))))
 			}
 			senders.Wait()
-			time.Sleep(10 * time.Minute)
-			synctest.Wait()
+			synctest.Sleep(10 * time.Minute)
 			s.check()
 			if f.Failed() {
 				f.Logf("seed %d", seed)

@@ -26,8 +26,7 @@ func checkBusyClusterIsReported(s *fronttest.Fixture) {
 	s.Cluster.DeclinePosts.Store(new(session.ErrBusy))
 	v.Do(fronttest.CanPost, "delayed")
 	s.Cluster.DeclinePosts.Store(nil)
-	time.Sleep(5 * time.Second) // virtual time
-	synctest.Wait()
+	synctest.Sleep(5 * time.Second) // virtual time
 	if said := s.TextsPostedByAlice("ops"); !slices.Equal(said, []string{"delayed"}) {
 		s.Errorf("alice has said %q", said)
 	}
@@ -56,8 +55,7 @@ func assertDeclineReasonIsShown(s *fronttest.Fixture, reason error, text string)
 // nothing for other interfaces.
 func waitForWebhookResponse(s *fronttest.Fixture) {
 	if s.Interface.Name == "webhook" {
-		time.Sleep(10 * time.Second) // virtual time
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second) // virtual time
 	}
 }
 

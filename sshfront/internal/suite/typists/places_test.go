@@ -208,8 +208,7 @@ func newPlaceSim(t *testing.T, term string) *placeSim {
 	for _, name := range placeTerminals {
 		r.clients[name].moved = false
 	}
-	time.Sleep(time.Second)
-	synctest.Wait()
+	synctest.Sleep(time.Second)
 	return r
 }
 
@@ -226,8 +225,7 @@ func (r *placeSim) runSteps(steps []placeStep) string {
 	steps = append(slices.Clone(steps), placeStep{What: "catch up"}, placeStep{What: "reconnect"}, placeStep{What: "wait"})
 	for i, step := range steps {
 		r.doStep(step)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if broken := r.checkInvariants(); broken != "" {
 			var b strings.Builder
 			for _, s := range steps[:i+1] {
