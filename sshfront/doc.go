@@ -26,6 +26,7 @@
 // Or a program sends the line:
 //
 //	internal/exec         runs `ssh host COMMAND`
+//	flaghelp              lists a command's flags in its help
 //	bot                   serves the moniker-json protocol
 //	plain                 converts piped bytes and files to plain text
 //	internal/packer       splits piped or pasted text into messages

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"moniker/sshfront/flaghelp"
 )
 
 const (
@@ -100,20 +102,8 @@ func printCommands(w io.Writer, parent *cobra.Command) {
 }
 
 func printFlags(w io.Writer, title string, flags *pflag.FlagSet) {
-	var listed pflag.FlagSet
-	listed.SortFlags = flags.SortFlags
-	flags.VisitAll(func(f *pflag.Flag) {
-		shown := *f
-		if f.Value.Type() == "bool" {
-			shown.Value = bareSwitch{f.Value}
-		}
-		listed.AddFlag(&shown)
-	})
-	printSection(w, title, listed.FlagUsagesWrapped(helpWidth))
+	printSection(w, title, flaghelp.List(flags, helpWidth))
 }
-
-// bareSwitch hides the method IsBoolFlag, for which pflag would list each switch as --name[=true|false].
-type bareSwitch struct{ pflag.Value }
 
 // printSection prints nothing if body is empty.
 func printSection(w io.Writer, title, body string) {

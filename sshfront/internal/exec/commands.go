@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"moniker/sshfront/flaghelp"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
@@ -139,7 +140,7 @@ func (c command) printHelp(flags *pflag.FlagSet) int {
 	fmt.Fprint(c.Out, c.usage(c.spec))
 	if flags.HasFlags() {
 		flags.VisitAll(func(f *pflag.Flag) { f.Usage = c.Client.Lang().Lookup(f.Usage) })
-		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsagesWrapped(helpWidth))
+		fmt.Fprintf(c.Out, "\n%s", flaghelp.List(flags, helpWidth))
 	}
 	if c.spec.help != "" {
 		fmt.Fprintf(c.Out, "\n%s\n", c.Client.Lang().Lookup(c.spec.help))

@@ -170,6 +170,13 @@ func TestHelpExplainsEachCommand(t *testing.T) {
 	}
 }
 
+func TestHelpListsSwitchesWithoutValue(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	if _, out, _ := h.Exec("alice", "help tail"); !strings.Contains(out, "-f, --follow  ") {
+		t.Errorf("--follow is not listed without a value:\n%s", out)
+	}
+}
+
 func TestHelpFits80Columns(t *testing.T) {
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	for _, name := range append(exec.Names(), "") {
