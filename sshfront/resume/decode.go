@@ -2,8 +2,10 @@ package resume
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 )
 
 // These are the size limits of a State. They are well above what a node writes, to leave headroom for later releases.
@@ -26,6 +28,8 @@ func Decode(data []byte) (State, error) {
 		return s, nil
 	case len(data) > MostState:
 		return s, fmt.Errorf("the state has more than %d bytes", MostState)
+	case !utf8.Valid(data): // encoding/json would replace each invalid byte with three, in several copies
+		return s, errors.New("the state is not UTF-8")
 	case countValues(data) > maxValues:
 		return s, fmt.Errorf("the state has more than %d values", maxValues)
 	}

@@ -92,6 +92,8 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add([]byte(`{"typed":{"lines":[{}]}}`), []byte(`{},`), uint16(19), uint32(340_000))
 	f.Add([]byte(`{"typed":{"lines":[{}]}}`), []byte(`{},`), uint16(19), uint32(maxValues-10))
 	f.Add([]byte(`{"live":{"draft":""}}`), []byte("\xff"), uint16(18), uint32(1_000_000))
+	f.Add([]byte(`{"":{?}}`), []byte("\xff"), uint16(2), uint32(1_000_000)) // the error repeats the field's name
+	f.Add([]byte(`{"":{?}}`), []byte("/"), uint16(2), uint32(1_000_000))
 	f.Add([]byte(`{"later":}`), []byte(`{"a":`), uint16(9), uint32(100_000))
 	// The fuzzer makes short inputs, so the target repeats a piece of them.
 	f.Fuzz(func(t *testing.T, frame, piece []byte, at uint16, times uint32) {
@@ -101,7 +103,7 @@ func FuzzDecodeState(f *testing.F) {
 		runtime.ReadMemStats(&before)
 		state, err := Decode(data)
 		runtime.ReadMemStats(&after)
-		limit := 64<<10 + min(200*len(data), 4<<20) + 24*len(data) // each invalid UTF-8 byte decodes to a three-byte replacement character
+		limit := 64<<10 + min(200*len(data), 4<<20) + 24*len(data) // encoding/json copies a field's name several times, into buffers that grow
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(limit) {
 			t.Fatalf("%d bytes of input took %d of memory", len(data), spent)
 		}
