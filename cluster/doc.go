@@ -76,7 +76,7 @@
 // # Epochs
 //
 // A new epoch is written atomically. Its files are created beside the old files and read back, and one rename
-// activates them (cmd/moniker/folder/replacement.go). A survivor's archive is too large to copy, so it stays in
+// activates them (cmd/moniker/node/datadir/replacement.go). A survivor's archive is too large to copy, so it stays in
 // place. The rows and erasures that it lacks are saved as a Sequel, and added when the archive is next opened. The
 // epoch keeps the feature level. It takes the shared secret of its first node, but keeps a revocation and the names
 // of removed nodes.

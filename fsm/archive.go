@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/forgotten"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/internal/forgotten"
 	"moniker/fsm/room"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"

@@ -6,9 +6,9 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
+	"moniker/fsm/forgotten"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/internal/forgotten"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"moniker/fsm/id"
-	"moniker/fsm/internal/learned"
+	"moniker/fsm/learned"
 	"moniker/fsm/member"
 	"moniker/fsm/room"
 	"moniker/fsm/wire"

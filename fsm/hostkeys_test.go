@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"moniker/fsm/id"
-	"moniker/fsm/internal/learned"
+	"moniker/fsm/learned"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
 )

@@ -10,7 +10,7 @@ import (
 
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fronttest"
 )
 
 func TestUnexpectedOrMissingProxyHeaderIsRefusedAndLogged(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/turn"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/session"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/terminal/session"
 )
 
 // connSet is the set of open, authenticated connections.

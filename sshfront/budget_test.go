@@ -18,12 +18,12 @@ import (
 
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/resume"
+	"moniker/sshfront/terminal/resume"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 const sshWindow = 2 << 20 // bytes that the SSH library queues for a channel

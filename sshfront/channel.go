@@ -11,10 +11,10 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/bot"
-	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/lang"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/limit/budget"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/text/lang"
 )
 
 const (

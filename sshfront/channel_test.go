@@ -14,11 +14,11 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/lease"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat/record"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 func TestSessionWithoutPTYPostsLinesAndPrintsPlainText(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
 )
 
 // Config configures a Server.

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/time/rate"
 
-	"moniker/sshfront/internal/authority"
-	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/lang"
-	"moniker/sshfront/render"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/limit/budget"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/text/lang"
+	"moniker/sshfront/text/render"
 )
 
 const (

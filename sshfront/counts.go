@@ -3,7 +3,7 @@ package sshfront
 import (
 	"sync/atomic"
 
-	"moniker/sshfront/internal/host"
+	"moniker/sshfront/chat/host"
 )
 
 // Counts holds the metrics of a Server. Connections, Unproven and ClientBytes are gauges. All other fields are

@@ -8,8 +8,8 @@ import (
 
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
 )
 
 func TestRefusalsAreLogged(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/authority"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/pubkey"
 )
 
 // credential is what a key or a certificate counts as.

@@ -3,77 +3,77 @@
 //
 // # The way of a line
 //
-// The packages follow in the order in which a line meets them. Start reading at session, internal/ops and
-// internal/host.
+// The packages follow in the order in which a line meets them. Start reading at terminal/session, chat and
+// chat/host.
 //
 // The user connects, and claims a nickname:
 //
-//	internal/proxy        reads the client's address from a load balancer
-//	gate                  admits the connection
-//	internal/budget       limits its memory
-//	pubkey                decides which keys can log in
-//	internal/authority    decides whom a certificate logs in as
-//	internal/clientkind   says whether a person or a program has connected
-//	nick                  checks the nickname, and detects look-alikes
-//	keycode               has the codes that add another device
+//	limit/proxy        reads the client's address from a load balancer
+//	limit/gate         admits the connection
+//	limit/budget       limits its memory
+//	chat/pubkey        decides which keys can log in
+//	chat/authority     decides whom a certificate logs in as
+//	chat/clientkind    says whether a person or a program has connected
+//	text/nick          checks the nickname, and detects look-alikes
+//	chat/keycode       has the codes that add another device
 //
 // Keystrokes become a line:
 //
-//	session               runs one terminal or pipe, and drives the steps below
-//	line                  edits the line
-//	internal/queue        holds it, with its audience, until the cluster accepts it
+//	terminal/session   runs one terminal or pipe, and drives the steps below
+//	terminal/line      edits the line
+//	terminal/queue     holds it, with its audience, until the cluster accepts it
 //
 // Or a program sends the line:
 //
-//	internal/exec         runs `ssh host COMMAND`
-//	flaghelp              lists a command's flags in its help
-//	bot                   serves the moniker-json protocol
-//	plain                 converts piped bytes and files to plain text
-//	internal/packer       splits piped or pasted text into messages
+//	exec               runs `ssh host COMMAND`
+//	text/flaghelp      lists a command's flags in its help
+//	bot                serves the moniker-json protocol
+//	text/plain         converts piped bytes and files to plain text
+//	text/packer        splits piped or pasted text into messages
 //
 // The line becomes a command for the cluster:
 //
-//	chat                  runs the slash commands
-//	internal/words        splits their arguments
-//	amount                parses durations, sizes and numbers
-//	when                  parses points in time
-//	internal/zone         parses time zones
-//	internal/lookup       finds the owner of a nickname, and the connected users
-//	safe                  removes unsafe characters
-//	internal/ops          builds the command for all interfaces, with the Audience and Consent invariants
-//	internal/host         applies the rules of access and the rate limit, and proposes the command
+//	slash              runs the slash commands
+//	text/words         splits their arguments
+//	text/amount        parses durations, sizes and numbers
+//	text/when          parses points in time
+//	text/zone          parses time zones
+//	chat/lookup        finds the owner of a nickname, and the connected users
+//	text/safe          removes unsafe characters
+//	chat               builds the command for all interfaces, with the Audience and Consent invariants
+//	chat/host          applies the rules of access and the rate limit, and proposes the command
 //
-// The cluster commits the command. On every node, internal/host wakes the sessions that its event concerns, and the
+// The cluster commits the command. On every node, chat/host wakes the sessions that its event concerns, and the
 // line reaches the other screens:
 //
-//	internal/scheduler    decides when each session runs
-//	internal/timeline     turns events into rows of text
-//	internal/mention      decides whom a message addresses
-//	internal/texts        formats refusals and notices
-//	lang                  translates them
-//	fsmtime               converts the state's times
-//	markup                parses the author's formatting
-//	render                wraps and colours the rows
-//	internal/screen       draws them above the prompt
-//	internal/reading      decides when the message counts as read
-//	record                turns the event into JSON for scripts and bots
+//	limit/scheduler    decides when each session runs
+//	terminal/timeline  turns events into rows of text
+//	chat/mention       decides whom a message addresses
+//	chat/texts         formats refusals and notices
+//	text/lang          translates them
+//	text/fsmtime       converts the state's times
+//	text/markup        parses the author's formatting
+//	text/render        wraps and colours the rows
+//	terminal/screen    draws them above the prompt
+//	terminal/reading   decides when the message counts as read
+//	chat/record        turns the event into JSON for scripts and bots
 //
 // The line is read later:
 //
-//	internal/push         sends unread mentions to a phone
-//	pushtopic             creates the phone's address, and decides who has push
-//	internal/chathistory  reads messages from memory and the archive
-//	internal/search       finds old messages
-//	export                writes a room or a user as JSON lines
+//	chat/push          sends unread mentions to a phone
+//	chat/pushtopic     creates the phone's address, and decides who has push
+//	chat/chathistory   reads messages from memory and the archive
+//	chat/search        finds old messages
+//	chat/export        writes a room or a user as JSON lines
 //
 // A node fails on the way:
 //
-//	resume                moves the terminal of moniker chat to another node
-//	reconnect             finds a node that answers, for every client
+//	terminal/resume    moves the terminal of moniker chat to another node
+//	reconnect          finds a node that answers, for every client
 //
 // # Packages for other programs
 //
-// Write a bot in Go with [moniker/sshfront/bot/client], starting from bot/examples. [moniker/sshfront/record] defines
+// Write a bot in Go with [moniker/sshfront/bot/client], starting from bot/examples. [moniker/sshfront/chat/record] defines
 // the JSON that scripts and bots receive. All packages except bot/client are parts of the moniker program, and
 // their exported names may change in any release.
 //
@@ -101,7 +101,7 @@
 //     unavailable.
 //   - Lists hold the state's lock for one group of sessions or 500 rows at a time.
 //   - Tab completion visits at most 5,000 members, and the sessions in larger rooms. Once the cluster knows over 500
-//     users, it counts as a read in the rate limit. The Crowd benchmarks of package chat measure lists and
+//     users, it counts as a read in the rate limit. The Crowd benchmarks of package slash measure lists and
 //     completion.
 //
 // # Read positions
@@ -130,14 +130,14 @@
 // The tests in this directory cover the SSH server: handshakes, channels, limits, hostile clients and failover. The
 // tests of another package are in or below its directory. Three suites test the whole front end:
 //
-//	internal/suite/rules     checks every rule on every interface
-//	internal/suite/typists   simulates users and webhooks under random faults
-//	internal/suite/features  covers guests, offline users, read positions, scheduling and search
+//	test/front/rules          checks every rule on every interface
+//	test/front/typists        simulates users and webhooks under random faults
+//	test/front/features       covers guests, offline users, read positions, scheduling and search
 //
 // The tests share these packages:
 //
-//	internal/fronttest    runs a real SSH server, and simulates its clients
-//	internal/fakecluster  has two nodes on one real state machine, without Raft
-//	internal/testkey      has the SSH keys
-//	fake                  has further test doubles
+//	test/support/fronttest    runs a real SSH server, and simulates its clients
+//	test/support/fakecluster  has two nodes on one real state machine, without Raft
+//	test/support/testkey      has the SSH keys
+//	test/support/fake         has further test doubles
 package sshfront

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/exec"
-	"moniker/sshfront/internal/words"
+	"moniker/sshfront/exec"
+	"moniker/sshfront/limit/gate"
+	"moniker/sshfront/text/words"
 )
 
 // exec runs a command line with the given input, and returns the exit status.

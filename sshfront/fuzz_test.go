@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fronttest"
 )
 
 func FuzzResumedSession(f *testing.F) {

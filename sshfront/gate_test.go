@@ -9,11 +9,11 @@ import (
 
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/limit/gate"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 // blockingSigner blocks in Sign, as if its user had to type a passphrase or touch a security key.

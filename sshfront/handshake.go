@@ -20,11 +20,11 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/authority"
-	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/limit/budget"
+	"moniker/sshfront/limit/gate"
+	"moniker/sshfront/terminal/session"
 )
 
 const (

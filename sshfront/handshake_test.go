@@ -19,10 +19,10 @@ import (
 
 	"moniker/fsm/lease"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 // failingSigner is a signer that offers one key and cannot sign with it.

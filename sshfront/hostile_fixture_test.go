@@ -15,11 +15,11 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 // smallBufferListener gives its connections a small send buffer, so that writes to a client that does not read block

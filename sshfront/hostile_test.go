@@ -14,9 +14,9 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/lease"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fakecluster"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 // The client types continuously but barely reads. Whether the write timeout or the keepalive timeout fires first

@@ -14,8 +14,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/host"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/slash"
 )
 
 // These OpenSSH requests let clients learn all host keys of a server, so that the server can rotate its key. They are
@@ -44,7 +44,7 @@ const keysCurrentAfter = 30 * time.Second
 // waitUntilLearned.
 type hostKeyAnnouncer struct {
 	conn     *conn
-	shown    chat.HostKey
+	shown    slash.HostKey
 	changed  host.Signal // raised when the server's host keys change
 	answered chan func() // callbacks that the connection's loop runs after handling all queued requests
 
@@ -52,7 +52,7 @@ type hostKeyAnnouncer struct {
 	mayProve  bool // a client may request proof once per announcement
 
 	mu          sync.Mutex
-	newest      chat.HostKey  // the last new key that was offered; zero if none
+	newest      slash.HostKey // the last new key that was offered; zero if none
 	offerClosed bool          // the client has had its chance to request proof of the newest key
 	proven      bool          // the client has requested proof of the newest key
 	step        chan struct{} // closed when the latest round trip of the exchange ends; nil if none has started
@@ -63,10 +63,10 @@ func newHostKeyAnnouncer(c *conn, shown ssh.PublicKey) *hostKeyAnnouncer {
 }
 
 // state returns the connection's host key status, for use by its sessions.
-func (a *hostKeyAnnouncer) state() chat.HostKeys {
+func (a *hostKeyAnnouncer) state() slash.HostKeys {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return chat.HostKeys{Shown: a.shown, New: a.newest, Missed: a.offerClosed && !a.proven}
+	return slash.HostKeys{Shown: a.shown, New: a.newest, Missed: a.offerClosed && !a.proven}
 }
 
 // offerKeys announces the server's host keys if the client supports announcements. If the client misses a new key,
@@ -125,7 +125,7 @@ func (a *hostKeyAnnouncer) announce(keys []ssh.Signer) bool {
 
 // finishAnnouncement records that the client has had its chance to request proof of key, and notifies the sessions.
 // It does nothing if a newer key has been offered since.
-func (a *hostKeyAnnouncer) finishAnnouncement(key chat.HostKey) {
+func (a *hostKeyAnnouncer) finishAnnouncement(key slash.HostKey) {
 	a.mu.Lock()
 	current := key == a.newest
 	a.offerClosed = a.offerClosed || current
@@ -169,7 +169,7 @@ func (a *hostKeyAnnouncer) handleProofRequest(ctx context.Context, wg *sync.Wait
 
 // recordLearnedKey records in the cluster state that an admitted client has learned a host key. If the proposal fails,
 // the user gets an unnecessary notice at the next login.
-func (a *hostKeyAnnouncer) recordLearnedKey(ctx context.Context, key chat.HostKey) {
+func (a *hostKeyAnnouncer) recordLearnedKey(ctx context.Context, key slash.HostKey) {
 	c := a.conn
 	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print, Node: c.srv.NodeName}
 	ctx, cancel := context.WithTimeout(ctx, c.srv.Limits.Commit)
@@ -221,8 +221,8 @@ func (a *hostKeyAnnouncer) waitUntilLearned(ctx context.Context) {
 	}
 }
 
-func describeKey(key ssh.PublicKey) chat.HostKey {
-	return chat.HostKey{Type: key.Type(), Base64: base64.StdEncoding.EncodeToString(key.Marshal()), Print: id.Fingerprint(ssh.FingerprintSHA256(key))}
+func describeKey(key ssh.PublicKey) slash.HostKey {
+	return slash.HostKey{Type: key.Type(), Base64: base64.StdEncoding.EncodeToString(key.Marshal()), Print: id.Fingerprint(ssh.FingerprintSHA256(key))}
 }
 
 // signHostKeyProofs returns the signatures for the keys in a request. It returns nil if the request contains an

@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/limit/gate"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/testkey"
 )
 
 func TestExecChannelsAreEvictedBeforeTerminalChannels(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 // ptyRequest is the terminal that a client asks for.

@@ -12,10 +12,10 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/authority"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/texts"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/chat/texts"
 )
 
 var (
@@ -146,7 +146,7 @@ func (k *keySelector) faultFor(chosen id.Fingerprint) *authority.Fault {
 }
 
 func (k *keySelector) canLogInAs(user string, key id.Fingerprint) bool {
-	return fsm.Query(k.view, func(st *fsm.State) bool { return ops.MayLogInAs(st, key, user) })
+	return fsm.Query(k.view, func(st *fsm.State) bool { return chat.MayLogInAs(st, key, user) })
 }
 
 // shouldReplaceFallback reports whether key belongs to a team member and the fallback key does not.

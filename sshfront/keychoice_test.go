@@ -21,12 +21,12 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/rig"
+	"moniker/test/support/testkey"
 )
 
 // logInWithKeys connects with the given client version and offers the keys in order. It returns the identity that the

@@ -11,10 +11,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/internal/proxy"
-	"moniker/sshfront/internal/scheduler"
-	"moniker/sshfront/session"
+	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/limit/scheduler"
+	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/text/fsmtime"
 )
 
 const (

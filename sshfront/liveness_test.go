@@ -15,10 +15,10 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 func TestSlowReaderDoesNotBlockOtherUsers(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"moniker/sshfront/internal/fakecluster"
+	"moniker/test/support/fakecluster"
 )
 
 func TestMain(m *testing.M) {

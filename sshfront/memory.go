@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/lang"
+	"moniker/sshfront/limit/budget"
+	"moniker/sshfront/text/lang"
 )
 
 // This file defines the memory cost of channels and handles connections that exceed their budget. Package budget does

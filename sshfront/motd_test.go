@@ -10,10 +10,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 const spareMotd = "the spare is spare.example.org"

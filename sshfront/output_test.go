@@ -13,10 +13,10 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/bot"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 // startStuckBot starts a bot that never reads, and makes the server overfill the bot's channel window. It does this

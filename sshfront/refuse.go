@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/proxy"
+	"moniker/sshfront/limit/gate"
+	"moniker/sshfront/limit/proxy"
 )
 
 const (

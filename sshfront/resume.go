@@ -8,8 +8,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/member"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
 )
 
 // This file handles the requests of moniker chat, which moves a terminal from node to node. See package resume.

@@ -16,11 +16,11 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 // aliceLineNumbers returns the numbers of alice's numbered messages on a screen.

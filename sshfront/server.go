@@ -16,11 +16,11 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/gate"
-	"moniker/sshfront/internal/budget"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/proxy"
-	"moniker/sshfront/session"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/limit/budget"
+	"moniker/sshfront/limit/gate"
+	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/terminal/session"
 )
 
 // proxyHeaderTimeout is how long a load balancer has to send its PROXY header. It is long enough for TCP to

@@ -11,9 +11,9 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/testkey"
 )
 
 // silentConn is a connection whose client never answers.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 )
 
 // sourceServer is a test server whose clients choose the IP address that it sees. All connections really come from

@@ -7,9 +7,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/internal/proxy"
-	"moniker/sshfront/render"
+	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/render"
 )
 
 // A client is suspended when it stops responding, for example because the laptop is asleep, ssh is stopped or the

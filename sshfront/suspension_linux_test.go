@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/proxy"
+	"moniker/sshfront/limit/proxy"
+	"moniker/test/support/fakecluster"
 	"moniker/test/support/long"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"moniker/fsm/id"
-	"moniker/fsm/internal/scan"
+	"moniker/fsm/scan"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"

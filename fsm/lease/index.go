@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"moniker/fsm/id"
-	"moniker/fsm/internal/scan"
+	"moniker/fsm/scan"
 	"moniker/fsm/table"
 )
 

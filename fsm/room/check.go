@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"moniker/fsm/internal/scan"
+	"moniker/fsm/scan"
 )
 
 // Check returns an error for the first violated invariant, or nil.

@@ -3,10 +3,10 @@ package bot
 import (
 	"moniker/fsm"
 	"moniker/fsm/turn"
-	"moniker/sshfront/internal/chathistory"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/chat/record"
 )
 
 // event is a record.Event annotated with details that a client cannot derive itself. The details reflect the current

@@ -1,6 +1,6 @@
 // Package bot serves chat bots over the SSH subsystem moniker-json. A bot and its node exchange JSON objects, one per
 // line. docs/bots.md explains the protocol to bot authors, and schema.json describes every object. Package client
-// implements the client side in Go. Package host enforces login access, read access and rate limits. Package ops
+// implements the client side in Go. Package host enforces login access, read access and rate limits. Package chat
 // implements the operations.
 //
 // # Guarantees
@@ -34,9 +34,9 @@
 // The request "command" runs any slash command. Add a request only if programs need fields or errors that they can
 // compare. It needs an entry in kinds.go, an object in schema.json, its fields in package client, and a row in
 // fronttest.Interfaces. A request that acts in a room has its row in chatActions instead, which is in
-// sshfront/internal/suite/rules/actions_test.go. These tests fail until all four agree:
+// test/front/rules/actions_test.go. These tests fail until all four agree:
 //
-//	go test ./sshfront/bot/... ./sshfront/internal/suite/rules -run 'Schema|InterfaceTable'
+//	go test ./sshfront/bot/... ./test/front/rules -run 'Schema|InterfaceTable'
 //
 // Also send the request in test/compat/requests_test.go, so that the next release records it.
 package bot

@@ -5,10 +5,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/fsmtime"
 )
 
 // eventPager returns a bot's events one page at a time. If the node no longer has all events, the bot receives a
@@ -68,7 +68,7 @@ func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
 			if oldest.ID.IsZero() { // no message is retained
 				one.Until, one.Time = record.ID(e.reader.Position().Event), record.Time(fsmtime.FromTime(time.Now()))
 			}
-			if other, private := ops.Partner(place, who); private {
+			if other, private := chat.Partner(place, who); private {
 				one.Room, one.ToOwner = "", other
 			}
 			if !listed[place] {

@@ -8,12 +8,12 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/chathistory"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/search"
-	"moniker/sshfront/record"
-	"moniker/sshfront/when"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/chat/search"
+	"moniker/sshfront/text/when"
 )
 
 // Limits on a single response that contains messages.
@@ -87,9 +87,9 @@ func (j *requestJob) searchMessages() (s requestPlan, err error) {
 		c, err := j.actor().ResolveReadablePlace(typed)
 		switch {
 		case err == nil:
-		case ops.AsRefusal(err).Code == fsm.NotInRoom:
+		case chat.AsRefusal(err).Code == fsm.NotInRoom:
 			err = notInRoomError(c.Place)
-		case ops.AsRefusal(err).Code == fsm.BadName && strings.HasPrefix(typed, "@"):
+		case chat.AsRefusal(err).Code == fsm.BadName && strings.HasPrefix(typed, "@"):
 			err = noSuchNameError(err)
 		}
 		return c.Place, err
@@ -97,7 +97,7 @@ func (j *requestJob) searchMessages() (s requestPlan, err error) {
 	if err == nil && j.hasPlace() && q.Places != nil {
 		err = badRequestf("A query with in: takes no room and no to.")
 	} else if err == nil && j.hasPlace() {
-		var c ops.Actor
+		var c chat.Actor
 		c, err = j.resolveReadablePlace()
 		q.Places = []string{c.Place}
 	}

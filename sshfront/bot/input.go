@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
-	"moniker/sshfront/internal/words"
-	"moniker/sshfront/plain"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/words"
 )
 
 // maxLine is the maximum length of a request line in bytes. The longest message fits even if every character is

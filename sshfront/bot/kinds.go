@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"moniker/fsm/ban"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/plain"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/text/plain"
 )
 
 // requestKind describes one type of request: its name, accepted fields, rate limit category and handler.

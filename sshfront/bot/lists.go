@@ -9,9 +9,9 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/lookup"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/chat/record"
 )
 
 // pageRows is the maximum number of rooms or users in a response. It also bounds how many rooms or users are read
@@ -39,7 +39,7 @@ type placeInfo struct {
 	Unread     int         `json:"unread,omitempty"`
 	Mentions   int         `json:"mentions,omitempty"`
 	More       bool        `json:"more,omitempty"`
-	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see ops.SuggestSecondOperator
+	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see chat.SuggestSecondOperator
 }
 
 // paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
@@ -68,8 +68,8 @@ func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].IsLowerBound
-			p.Heir = ops.SuggestSecondOperator(st, name, actor.Who)
-			p.To = ops.PartnerNick(st, name, actor.Who)
+			p.Heir = chat.SuggestSecondOperator(st, name, actor.Who)
+			p.To = chat.PartnerNick(st, name, actor.Who)
 			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.get(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {
 				p.LastMicros = int64(last[0].Wall)
@@ -80,7 +80,7 @@ func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
 }
 
 func (j *requestJob) listRooms() (requestPlan, error) {
-	var listed []ops.ListedRoom
+	var listed []chat.ListedRoom
 	switch actor := j.actor(); {
 	case j.Room != "":
 		if _, err := j.resolveRoom(); err != nil {
@@ -113,7 +113,7 @@ func (j *requestJob) listConversations() (requestPlan, error) {
 	own := actor.Profile()
 	var all []placeInfo
 	for _, name := range names {
-		if other, private := ops.Partner(name, actor.Who); private && !own.Ignoring(other) {
+		if other, private := chat.Partner(name, actor.Who); private && !own.Ignoring(other) {
 			all = append(all, placeInfo{name: name, ToOwner: other})
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/bot"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/plain"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/plain"
 )
 
 // registerCommands handles the "offer" request. It sets the user's bot flag and registers the slash commands that the
@@ -14,7 +14,7 @@ func (j *requestJob) registerCommands() (requestPlan, error) {
 	c := fsm.SetBot{Bot: j.Bot == nil || *j.Bot}
 	for _, one := range j.Commands {
 		o := bot.Command{Name: one.Name, Usage: plain.SafeLine(one.Usage), Help: plain.SafeLine(one.Help)}
-		switch reason := chat.OfferRefusal(o.Name); {
+		switch reason := slash.OfferRefusal(o.Name); {
 		case o.Name == "":
 			return requestPlan{}, refusal{codeBadRequest, "The field name of a command is missing."}
 		case reason != "":
@@ -30,5 +30,5 @@ func (j *requestJob) registerCommands() (requestPlan, error) {
 	if !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
 		return requestPlan{}, refusal{codeBadRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
 	}
-	return requestPlan{change: ops.Change{Command: c.By}}, nil
+	return requestPlan{change: chat.Change{Command: c.By}}, nil
 }

@@ -6,10 +6,10 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/chathistory"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/record"
 )
 
 // positionPollInterval is how often a connection polls for new read positions. Polling is needed because a position
@@ -73,10 +73,10 @@ type readPosition struct {
 
 func newReadPosition(c *host.Client, place string, at id.Event) readPosition {
 	p := readPosition{Room: place, Read: record.ID(at)}
-	if other, private := ops.Partner(place, c.Identity()); private {
+	if other, private := chat.Partner(place, c.Identity()); private {
 		c.Past().View(func(st *fsm.State) {
 			p.Room = ""
-			p.To = ops.PartnerNick(st, place, c.Identity())
+			p.To = chat.PartnerNick(st, place, c.Identity())
 			p.ToOwner = other
 		})
 	}

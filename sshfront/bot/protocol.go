@@ -6,8 +6,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/chathistory"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/record"
 )
 
 // Subsystem is the name of the SSH subsystem that speaks the protocol.

@@ -6,9 +6,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/words"
-	"moniker/sshfront/plain"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/words"
 )
 
 const notAMember = "That user is not in the room."
@@ -39,7 +39,7 @@ func (j *requestJob) setTopic() (requestPlan, error) {
 }
 
 func (j *requestJob) invite() (requestPlan, error) {
-	c, who, err := j.resolveTargetUser(ops.Actor.ResolveInvitee)
+	c, who, err := j.resolveTargetUser(chat.Actor.ResolveInvitee)
 	if err != nil {
 		return requestPlan{}, err
 	}
@@ -52,7 +52,7 @@ func (j *requestJob) sanitizedReason() string {
 }
 
 func (j *requestJob) kick() (requestPlan, error) {
-	c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
+	c, who, err := j.resolveTargetUser(chat.Actor.ResolveMember)
 	if err != nil {
 		return requestPlan{}, err
 	}
@@ -62,7 +62,7 @@ func (j *requestJob) kick() (requestPlan, error) {
 
 func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
-		c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
+		c, who, err := j.resolveTargetUser(chat.Actor.ResolveMember)
 		if err != nil {
 			return requestPlan{}, err
 		}
@@ -77,7 +77,7 @@ func banHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 
 func unbanHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
-		c, who, err := j.resolveTargetUser(func(c ops.Actor, name string) (ops.User, error) {
+		c, who, err := j.resolveTargetUser(func(c chat.Actor, name string) (chat.User, error) {
 			if banned, ok := c.ResolveBannedUser(banKind, name); ok { // the banned user's nickname may since have been released or claimed by another user
 				return banned, nil
 			}
@@ -93,7 +93,7 @@ func unbanHandler(banKind ban.Kind) func(*requestJob) (requestPlan, error) {
 
 func setOperatorHandler(on bool) func(*requestJob) (requestPlan, error) {
 	return func(j *requestJob) (requestPlan, error) {
-		c, who, err := j.resolveTargetUser(ops.Actor.ResolveMember)
+		c, who, err := j.resolveTargetUser(chat.Actor.ResolveMember)
 		if err != nil {
 			return requestPlan{}, err
 		}

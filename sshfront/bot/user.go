@@ -8,12 +8,12 @@ import (
 
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/chathistory"
-	"moniker/sshfront/internal/clientkind"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/search"
-	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/search"
+	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/slash"
 )
 
 // doCommand is the request for a slash command.
@@ -29,19 +29,19 @@ func (j *requestJob) changeName() (requestPlan, error) {
 
 // slashCommandState carries state from one slash command to the next, as a terminal does.
 type slashCommandState struct {
-	hostKeys      func() chat.HostKeys // may be nil
-	server        context.Context      // canceled when the server is stopping
+	hostKeys      func() slash.HostKeys // may be nil
+	server        context.Context       // canceled when the server is stopping
 	searchCursor  *search.Recall
-	historyCursor *chat.Bookmark
+	historyCursor *slash.Bookmark
 }
 
 // resolveCommandPlace returns an actor whose place is where a slash command runs. If the request specifies no place,
 // the lobby is used. For a human user, a command that needs a place is refused instead, because the user may be
 // viewing another place than the lobby.
-func (j *requestJob) resolveCommandPlace(line chat.Line) (ops.Actor, error) {
+func (j *requestJob) resolveCommandPlace(line slash.Line) (chat.Actor, error) {
 	if j.hasPlace() {
 		c, err := j.resolveReadablePlace()
-		if _, private := ops.Partner(c.Place, c.Who); private {
+		if _, private := chat.Partner(c.Place, c.Who); private {
 			c.Room, c.PartnerNick = room.Lobby, cmp.Or(c.PartnerNick, j.To, j.ToOwner)
 		}
 		return c, err
@@ -62,7 +62,7 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	}
-	line, m := chat.Parse(text), &j.state.slash
+	line, m := slash.Parse(text), &j.state.slash
 	if !line.Command {
 		return requestPlan{}, badRequestf("The field text must be a slash command, such as /help.")
 	}
@@ -73,7 +73,7 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	}
-	c := chat.CallOf(actor)
+	c := slash.CallOf(actor)
 	c.Warned = cmp.Or(j.confirmationKey, j.state.confirmation.key) // the only confirmation that applies to a bot is the /forget code
 	c.Now = j.user.Client().Now()
 	c.Clock = actor.FormatDayAndTime
@@ -125,7 +125,7 @@ func (j *requestJob) testPush() (requestPlan, error) {
 }
 
 // planFromOutcome converts the outcome of an accepted slash command to a requestPlan.
-func (j *requestJob) planFromOutcome(line chat.Line, out chat.Outcome) requestPlan {
+func (j *requestJob) planFromOutcome(line slash.Line, out slash.Outcome) requestPlan {
 	s := requestPlan{change: out.Change(), claimNick: out.Take, noRetry: out.Take != nil, leaves: line.Parts(), quit: out.Quit, releaseNick: out.GiveUp}
 	s.results.Messages = newAnnotator(j.user.Client(), nil).annotateMessages(out.Shown)
 	s.doneText = appendNote(out.Answer, out.Done)

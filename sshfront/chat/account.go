@@ -4,148 +4,124 @@ import (
 	"cmp"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/internal/texts"
-	"moniker/sshfront/lang"
+	"moniker/fsm/setting"
+	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/text/lang"
 )
 
-// accountCommands returns the commands that manage the user's own nickname, keys and settings.
-func accountCommands() []Command {
-	return []Command{
-		{
-			Name: "nick", Usage: "NAME", MaxWords: unlimitedWords, helpMentionsExpiry: true,
-			Help: "change your nickname to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old " +
-				"one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
-			HelpIfRegistering: "change your nickname to NAME. The old one stays yours until you /release it, if it is registered. " +
-				"If NAME is taken, you keep the old one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
-			Run:      runNick,
-			Synonyms: []string{"nickname", "rename"},
-		},
-		{
-			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true, ofUser: true,
-			Reads: hasNoArgs,
-			Help: "list or change your preferences. They apply on every node: how your terminals show things, who may send you " +
-				"direct messages, and what /whois shows about you. The VALUE - restores the default. All users can see your zone, pronouns " +
-				"and bio",
-			Run:      runSlashSet,
-			Complete: completeSettingArgs,
-			Synonyms: []string{
-				"settings", "prefs", "preferences", "options", "config", "theme", "color", "bell", "timestamp", "tz", "timezone", "bio", "pronouns",
-			},
-		},
-		notifyCommand(),
-		{
-			Name: "away", Usage: "[TEXT]", FreeText: true, ofUser: true,
-			Help: "mark yourself as away until /back, with TEXT as the reason. It is shown in /names, in /whois and to users who " +
-				"write to you or mention you. Sending messages does not end it. After {idle.away} without typing on any terminal you are " +
-				"away automatically, until you type again",
-			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetAway(c.Args)) },
-			Also:     []string{"afk", "brb"},
-			Synonyms: []string{"gone", "status"},
-		},
-		{
-			Name:     "back",
-			Help:     "show that you are not away any more",
-			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().ClearAway()) },
-			Synonyms: []string{"unaway"},
-		},
-		{
-			Name: "register", helpMentionsExpiry: true, isUseless: isOnTeamServer,
-			Help: "reserve your nickname for {registration.ttl} after you last used it, instead of {lease.grace}, so that others " +
-				"can send you direct messages while you are offline",
-			HelpIfRegistering: "reserve your nickname for {registration.ttl} after you last used it. This server does that when " +
-				"you log in or change your nickname, unless you are a guest or have nearly {limit.names} nicknames",
-			Run: func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(true)) },
-		},
-		{
-			Name: "unregister", helpMentionsExpiry: true, isUseless: isOnTeamServer,
-			Help:              "end the registration of your nickname. It is then kept for {lease.grace} after you leave",
-			HelpIfRegistering: "end the registration of your nickname until your next login. It is then kept for {lease.grace} after you leave",
-			Run:               func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(false)) },
-		},
-		{
-			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true, isUseless: isOnTeamServer,
-			Help: "give up a nickname of yours that no terminal uses: one that you left, or registered. Without NAME, leave " +
-				"and give up the one that you use",
-			Run:      runRelease,
-			Complete: completeUnusedName,
-		},
-		{
-			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: unlimitedWords, Private: true, takesKeyCode: true,
-			Help: "list, add or remove the SSH keys with which you log in. add: get a code for another device. CODE: enter that " +
-				"code there. remove: lock out one of your keys. The start of its fingerprint is enough",
-			helpOnTeamServer: lang.New("list or remove the SSH keys with which you log in. On this server, only an operator adds keys. " +
-				"remove: lock out one of your keys. The start of its fingerprint is enough"),
-			Run:      runSlashKey,
-			Complete: completeKey,
-		},
-		hostKeyCommand(),
-		newSlashForgetCommand(),
-		{
-			Name: "quit", FreeText: true, discardsText: true, helpMentionsExpiry: true,
-			Help: "leave the chat, as Ctrl-D does. Your nickname is kept for at least {lease.grace}; /release gives it up. Guests " +
-				"have no key, so their nicknames are not kept",
-			HelpIfRegistering: "leave the chat, as Ctrl-D does. A registered nickname is kept for {registration.ttl}; /release " +
-				"gives it up. Guests have no key, so their nicknames are not kept",
-			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unsentPartMessageNotice(c, c.Args)} },
-			Also:     []string{"exit", "bye", "logout"},
-			Synonyms: []string{"disconnect"},
-		},
-	}
+// ParseNickToClaim parses and validates a nickname that the actor wants to claim.
+func (a Actor) ParseNickToClaim(typed string) (n lease.Nick, err error) {
+	a.View(func(st *fsm.State) { n, err = ParseNickToClaim(st, a.Who, typed) })
+	return n, cmp.Or(err, a.CheckNoKeyCodeLeak(typed))
 }
 
-// unsentPartMessageNotice returns a notice that the user's parting message was not sent. It returns "" if there is no
-// parting message.
-func unsentPartMessageNotice(c Call, parting string) string {
-	if parting == "" {
-		return ""
+// SetRegistration registers or unregisters the nickname of the actor's session.
+func (a Actor) SetRegistration(on bool) (Change, error) {
+	if a.Who.Guest() {
+		return Change{}, newRefusal(fsm.NoKey, "You are a guest: the nickname is yours until you leave. With a key it would stay "+
+			"yours: %s", texts.MakeKey)
 	}
-	return c.Lang.Text("Your parting words were not sent, because moniker shows none: %s", texts.Shorten(parting))
-}
-
-func runNick(c Call) Outcome {
-	if c.Args == "" {
-		return refuseWithUsage(c)
-	}
-	n, err := c.actor().ParseNickToClaim(c.Args)
-	if err != nil {
-		return refuse(WhyNot(c.Lang, err))
-	}
-	if n.Display == c.Nick.Display {
-		return c.refusef("You are already %s. To change your nickname: /nick NAME", n.Display)
-	}
-	if err := c.actor().ConfirmNickIsNotKeyCode(n); err != nil {
-		return c.errorOutcome(err)
-	}
-	return Outcome{Take: &n}
-}
-
-// isAutoRegistrationEnabled reports whether the cluster registers nicknames at login.
-func isAutoRegistrationEnabled(c Call) bool {
-	return fsm.Query(c.View, (*fsm.State).RegistersNames)
-}
-
-// isOnTeamServer reports whether the caller is a team member on a server with an allowlist.
-func isOnTeamServer(c Call) bool {
-	return fsm.Query(c.View, func(st *fsm.State) bool { return texts.IsOnTeamServer(st, c.Who) })
-}
-
-func runRelease(c Call) Outcome {
-	if c.Args == "" && !c.actor().HasTeamName() {
-		return Outcome{Quit: true, GiveUp: true}
-	}
-	return c.toOutcome(c.actor().ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
-}
-
-// completeUnusedName returns the tab completions among the user's own nicknames that no session is using.
-func completeUnusedName(c Call, _, word string) []string {
-	var names []string
-	c.View(func(st *fsm.State) {
-		for _, key := range st.Lease().Owned(c.Who) {
-			if n := st.Lease().Name(key); n.State != lease.Held && !n.Team {
-				names = append(names, n.Display)
-			}
+	var n lease.Status
+	var result *lang.Phrase
+	a.View(func(st *fsm.State) {
+		n = st.Lease().Name(a.Nick.Key)
+		grace := texts.RoundedDuration(st.Settings().Span(setting.LeaseGrace))
+		switch {
+		case n.Team:
+			result = lang.New("%s is your nickname in the team, and does not expire.", n.Display)
+		case on:
+			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display,
+				texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
+		case st.RegistersNames():
+			result = lang.New("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, grace)
+		default:
+			result = lang.New("%s is not registered. It stays yours for %s after you leave.", n.Display, grace)
 		}
 	})
-	return filterByPrefix(names, word)
+	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.fixedNoteFunc("%s", result)}
+	if n.Registered == on {
+		change.NoOpReason = result
+	}
+	return change, nil
+}
+
+// HasTeamName reports whether the actor's session is using their team nickname.
+func (a Actor) HasTeamName() bool {
+	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Row(a.Nick.Key).Team })
+}
+
+// ReleaseNick releases one of the actor's nicknames. It refuses if a session is using the nickname.
+func (a Actor) ReleaseNick(name string) (Change, error) {
+	typed, err := ParseUser(name)
+	if err != nil {
+		return Change{}, err
+	}
+	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
+	switch {
+	case n.State == lease.Free:
+		return Change{}, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", typed.Display)
+	case n.Owner != a.Who:
+		return Change{}, newRefusal(fsm.NotTheirs, "%s belongs to another user.", n.Display)
+	case n.Team:
+		return Change{}, a.refusalForCode(fsm.OfTeam)
+	case n.State == lease.Held && n.Key == a.Nick.Key:
+		return Change{}, newRefusal(fsm.InUse, "You are using %s. To leave and give it up, type /release.", n.Display)
+	case n.State == lease.Held:
+		return Change{}, newRefusal(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
+	}
+	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.fixedNoteFunc("%s is free now.", n.Display)}, nil
+}
+
+// Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.
+func (a Actor) Ignore(name string) (Change, error) {
+	owned, err := a.ResolveOwner(name)
+	if err != nil {
+		return Change{}, err
+	}
+	change := Change{
+		Command: fsm.SetIgnored{Who: owned.Owner, On: true}.By,
+		Note:    a.fixedNoteFunc("You ignore %s, under any nickname. /unignore %s ends it.", owned.Display, owned.Display),
+	}
+	limit := int(fsm.QuerySetting(a.View, setting.LimitIgnored))
+	switch own := a.Profile(); {
+	case owned.Owner == a.Who:
+		return Change{}, newRefusal(fsm.BadValue, "%s is you.", owned.Display)
+	case own.Ignoring(owned.Owner):
+		change.NoOpReason = lang.New("You already ignore %s. /unignore %s ends it.", owned.Display, owned.Display)
+	case len(own.Ignores) >= limit:
+		change.PredictedErr = newRefusal(fsm.TooMany,
+			"You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(own.Ignores), "user"))
+	}
+	return change, nil
+}
+
+// Unignore removes a user from the actor's ignore list.
+func (a Actor) Unignore(who User) (Change, error) {
+	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.fixedNoteFunc("You no longer ignore %s.", who.Name)}, nil
+}
+
+// EraseAccount erases the actor's account. The code argument must match the confirmation code that EraseAccountPrompt
+// has just issued.
+func (a Actor) EraseAccount(code string) (Change, error) {
+	if _, err := a.identitiesToErase(); err != nil {
+		return Change{}, err
+	}
+	if a.PendingConfirmation != "/forget "+code {
+		return Change{}, newRefusal(fsm.BadValue, "Nothing was erased. /forget alone shows what it would erase of you, and a code for your next line.")
+	}
+	return Change{Command: fsm.ForgetSelf{}.By}, nil
+}
+
+func (a Actor) identitiesToErase() (all []id.Identity, err error) {
+	var may fsm.Answer
+	a.View(func(st *fsm.State) { all, may = st.MayForgetSelf(a.Who) })
+	switch may.Code {
+	case fsm.OK:
+		return all, nil
+	case fsm.IsOperator:
+		return nil, newRefusal(may.Code, "An operator of the cluster cannot be erased. First end that: moniker admin operator remove")
+	}
+	return nil, a.refusalForCode(may.Code)
 }

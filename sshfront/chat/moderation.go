@@ -1,254 +1,153 @@
 package chat
 
 import (
+	"cmp"
+	"slices"
+
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/texts"
-	"moniker/sshfront/lang"
+	"moniker/fsm/room"
+	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/text/lang"
 )
 
-// moderationCommands returns the commands for room operators.
-func moderationCommands() []Command {
-	return []Command{
-		{
-			Name: "kick", Usage: "NAME [REASON]", FreeText: true,
-			Help: "remove NAME from this room. They can come back, unless the room is private. To keep them out, use /ban. /kick also withdraws " +
-				"an invitation",
-			Run:      withTargetUser(runKick),
-			Complete: completeNick,
-			Synonyms: []string{"boot"},
-		},
-		{
-			Name: "ban", Usage: "NAME [TIME] [REASON]", FreeText: true,
-			Help:     "keep NAME out of this room for a TIME such as 10m, 2h or 1 week, or until /unban. At most {limit.room.bans} bans and mutes",
-			Run:      withTargetUser(banHandler(ban.Out)),
-			Complete: completeNick,
-			Synonyms: []string{"kickban"},
-		},
-		{
-			Name: "unban", Usage: "NAME",
-			Help:     "let NAME enter this room again",
-			Run:      runUnban,
-			Complete: func(c Call, before, word string) []string { return completeBanned(c, ban.Out, before, word) },
-		},
-		{
-			Name: "mute", Usage: "NAME [TIME] [REASON]", FreeText: true,
-			Help:     "let NAME read this room but not write in it, for a TIME such as 10m, 2h or 1 week, or until /unmute",
-			Run:      withTargetUser(banHandler(ban.Mute)),
-			Complete: completeNick,
-			Synonyms: []string{"quiet", "gag", "devoice"},
-		},
-		{
-			Name: "unmute", Usage: "NAME",
-			Help:     "let NAME write in this room again",
-			Run:      runUnmute,
-			Complete: func(c Call, before, word string) []string { return completeBanned(c, ban.Mute, before, word) },
-			Synonyms: []string{"voice"},
-		},
-		{
-			Name:     "bans",
-			Reads:    alwaysTrue,
-			Help:     "list who is banned from this room or muted in it, by whom, why and for how long",
-			Run:      listBans,
-			Synonyms: []string{"banlist"},
-		},
-		{
-			Name: "slow", Usage: "DURATION | off", MaxWords: unlimitedWords,
-			Help: "allow each user one message per DURATION in this room, such as 30s or 5m. Users who enter have to wait as long. " +
-				"Moderators and /edit are not limited",
-			Run:  runSlowModeCommand,
-			Also: []string{"slowmode"},
-		},
-		{
-			Name: "keep", Usage: "[DURATION|nothing|default]", MaxWords: unlimitedWords,
-			Reads: hasNoArgs,
-			Help: "erase the messages of this room when they are older than DURATION, such as 1h or 30d, and when its last member " +
-				"leaves. With /keep nothing, they reach only users whose current room it is, and online members whom they mention. " +
-				"/keep alone shows how long they are kept",
-			Run:      runRetentionCommand,
-			Synonyms: []string{"retention"},
-		},
-		{
-			Name: "registered", Usage: "[off]", isUseless: isOnTeamServer,
-			Help: "let only users with a registered nickname enter this room and write in it. /registered off ends that",
-			Run:  setRegisteredOnly,
-		},
-		{
-			Name: "readonly", Usage: "[off]",
-			Help:     "make this a room for announcements, in which only its moderators write and react. /readonly off ends that",
-			Run:      setReadOnly,
-			Synonyms: []string{"announce", "moderated"},
-		},
-		{
-			Name: "op", Usage: "[NAME]",
-			Reads: hasNoArgs,
-			Help: "make NAME a moderator of this room. Without NAME, list the moderators. The user who creates a room is its " +
-				"moderator. When no moderator is left, the member who has been there longest and is not muted becomes one",
-			Run:      runSlashOp,
-			Complete: completeNick,
-			Synonyms: []string{"operator"},
-		},
-		{
-			Name: "deop", Usage: "NAME",
-			Help:     "make NAME an ordinary member of this room again. The last moderator stays one",
-			Run:      withTargetUser(func(c Call, who ops.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, false)) }),
-			Complete: completeNick,
-		},
-		{
-			Name: "private", Usage: "[#ROOM]", NeedsPlace: hasNoRoomArg, narrowsAudience: true,
-			moves: func(args string) bool { return !hasNoRoomArg(args) },
-			Help: "hide this room from everybody outside, who can then enter only by /invite. Operators of the cluster still see it and can " +
-				"enter, which their audit records. With a new ROOM, create it as a private room and go there",
-			Run:      runSlashPrivate,
-			Synonyms: []string{"hide", "lock"},
-		},
-		{
-			Name: "open",
-			Help: "let everybody see and enter this room, and read what was sent while it was private. You are asked first",
-			Run:  func(c Call) Outcome { return c.toOutcome(c.actor().SetPrivate(false)) },
-		},
-	}
-}
-
-// withTargetUser builds the Run function for an operator command whose first argument is a nickname. It checks that
-// the caller is an operator, resolves the nickname, and calls run with that user and the remaining arguments.
-func withTargetUser(run func(c Call, who ops.User, rest string) Outcome) func(Call) Outcome {
-	return func(c Call) Outcome {
-		name, rest := cutWord(c.Args)
-		if name == "" {
-			return refuseWithUsage(c)
-		}
-		if err := c.actor().CheckOperator(); err != nil {
-			return c.errorOutcome(err)
-		}
-		who, err := c.actor().ResolveMember(name)
-		if err != nil {
-			return c.errorOutcome(err)
-		}
-		return run(c, who, rest)
-	}
-}
-
-func runKick(c Call, who ops.User, rest string) Outcome {
-	reason, errText := parseReason(c, rest)
-	if errText != "" {
-		return refuse(errText)
-	}
-	return c.toOutcome(c.actor().Kick(who, reason))
-}
-
-// NewsIn returns the login notices about kicks and bans that the user received while offline. Reasons given by
-// ignored users are omitted.
-func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
-	for _, n := range st.News(who) {
-		var text string
-		switch {
-		case n.Deleted:
-			text = l.Text("An operator has deleted %s, with all its messages", n.Place)
-		case n.Barred && n.ByNick != "":
-			text = l.Text("You were banned from %s by %s", n.Place, n.ByNick)
-		case n.Barred:
-			text = l.Text("You were banned from %s", n.Place)
-		case n.ByNick != "":
-			text = l.Text("You were kicked from %s by %s", n.Place, n.ByNick)
-		default:
-			text = l.Text("You were kicked from %s", n.Place)
-		}
-		switch b, holds := st.Barred(n.Place, ban.Out, who); {
-		case !n.Barred:
-		case !holds:
-			text = l.Text("%s, and can join it again", text)
-		case b.Until == 0:
-			text = l.Text("%s without an end", text)
-		default:
-			text = l.Text("%s for %s more", text, texts.BanTimeLeft(l, b, st.Time()))
-		}
-		if !st.Profiles().Of(who).Ignoring(n.By) {
-			text += texts.ReasonSuffix(l, n.Reason)
-		}
-		all = append(all, text)
-	}
-	return all
-}
-
-// runSlashOp implements /op, which lists the room's operators or makes a user an operator.
-func runSlashOp(c Call) Outcome {
-	if c.Args != "" {
-		return withTargetUser(func(c Call, who ops.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, true)) })(c)
-	}
-	if err := c.actor().CheckPlaceIsRoom(); err != nil {
-		return c.errorOutcome(err)
-	}
-	return answer(c.staleStateWarning() + c.actor().DescribeOperators())
-}
-
-// makeCurrentRoomPrivate also lists the room's readers, because its members and invitations remain.
-func makeCurrentRoomPrivate(c Call) Outcome {
-	readers := func() string { return describeReaders(c, c.actor().PrivateRoomReaders(c.Place)) }
-	out := c.toOutcome(c.actor().SetPrivate(true))
+// validateModeration checks the target and the reason of a kick, ban or mute. The removes parameter says whether the
+// action removes the user from the room.
+func (a Actor) validateModeration(who User, reason string, removes bool) error {
 	switch {
-	case out.Refused || !c.Kind.CanConfirm():
-	case out.Propose != nil:
-		out.Done = readers
+	case who.ID == a.Who && removes:
+		return newRefusal(fsm.BadValue, "That is you.").withHint("To leave: /part")
+	case who.ID == a.Who:
+		return newRefusal(fsm.BadValue, "That is you.").withHint("You cannot mute yourself.")
+	case removes && a.Place == room.Lobby:
+		return LobbyRemovalError()
+	case len(reason) > ban.MaxReason:
+		return newRefusal(fsm.TooLong, "A reason can have at most %d bytes.", ban.MaxReason)
+	case removes:
+		return cmp.Or(a.CheckNoKeyCodeLeak(reason), a.confirmRemoveLastMember(who))
+	}
+	return a.CheckNoKeyCodeLeak(reason)
+}
+
+// LobbyRemovalError returns the error for an attempt to kick or ban a user from the lobby.
+func LobbyRemovalError() error {
+	return newRefusal(fsm.NotAllowed, "Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", room.Lobby)
+}
+
+func (a Actor) notMemberError(who User) error {
+	return newRefusal(fsm.NotThere, "%s is not in %s.%s", who.Name, a.Place, a.formerOwnerHint(who))
+}
+
+// Kick removes a user from the actor's room, or withdraws their invitation.
+func (a Actor) Kick(who User, reason string) (Change, error) {
+	if err := a.validateModeration(who, reason, true); err != nil {
+		return Change{}, err
+	}
+	change := Change{Command: fsm.RoomKick{Room: a.Place, Who: who.ID, Reason: reason}.By}
+	switch in, invited := a.membershipStatus(who); {
+	case invited:
+		change.Note = a.fixedNoteFunc("%s is no longer invited to %s.", who.Name, a.Place)
+	case !in:
+		change.PredictedErr = a.notMemberError(who)
+	}
+	return change, nil
+}
+
+// Ban bans a user from the actor's room, or mutes them there. A duration of 0 means permanently.
+func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Change, error) {
+	note := a.Lang.Text("%s is banned from %s %s.", who.Name, a.Place, formatBanDuration(d))
+	if kind == ban.Mute {
+		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, formatBanDuration(d))
+	}
+	note += a.formerOwnerHint(who) + a.ReplacedBanNote(kind, who)
+	change := Change{Command: fsm.RoomBan{Room: a.Place, What: kind, Who: who.ID, For: d, Reason: reason}.By, Note: func() string { return note }}
+	if kind == ban.Out && who.ID.Guest() {
+		change.PredictedErr = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
+	}
+	return change, a.validateModeration(who, reason, kind == ban.Out)
+}
+
+// Unban ends a ban or a mute in the actor's room.
+func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
+	change := Change{Command: fsm.RoomUnban{Room: a.Place, What: kind, Who: who.ID}.By}
+	everywhere := false
+	a.View(func(st *fsm.State) { _, everywhere = st.Barred("", ban.Mute, who.ID) })
+	switch {
+	case kind == ban.Out:
+		change.Note = a.fixedNoteFunc("%s is no longer banned from %s.", who.Name, a.Place)
+	case everywhere:
+		change.Note = a.fixedNoteFunc("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
+			who.Name, a.Place, who.Name)
 	default:
-		out.Answer = texts.JoinSentences(out.Answer, readers())
+		change.Note = a.fixedNoteFunc("%s is no longer muted in %s.", who.Name, a.Place)
 	}
-	return out
+	return change, nil
 }
 
-// runSlashPrivate implements /private, which makes the current room private or creates a new private room.
-func runSlashPrivate(c Call) Outcome {
-	name, err := ops.ParseRoom(c.Args)
-	switch {
-	case c.Args != "" && hasNoRoomArg(c.Args): // for example, "/private off"
-		return refuseWithUsage(c)
-	case c.Args == "", err == nil && name == c.Place:
-		return makeCurrentRoomPrivate(c)
-	case err != nil:
-		return c.errorOutcome(err)
-	case c.actor().WithPlace(name).RoomProperties().Name != "" && !c.actor().WithPlace(name).IsOnlyMember():
-		return refuse(texts.JoinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
+// SetOperator grants or revokes a member's operator status in the actor's room. A member can be a temporary operator
+// while the regular operators have no access. Granting the status to that member makes it permanent.
+func (a Actor) SetOperator(who User, on bool) (Change, error) {
+	if a.Place == room.Lobby {
+		return Change{}, newRefusal(fsm.NotAllowed, "%s is moderated by the operators of the cluster.", a.Place).withHint("To add one: moniker admin operator add KEY")
 	}
-	out := c.toOutcome(c.actor().CreatePrivate(name))
-	if !out.Refused {
-		out.Go = name
+	var operators []id.Identity
+	var actsAsOperator, otherHasAccess bool
+	a.View(func(st *fsm.State) {
+		operators = slices.Clone(st.Rooms().Operators(a.Place))
+		actsAsOperator = slices.Contains(st.RoomOperators(a.Place), who.ID)
+		otherHasAccess = slices.ContainsFunc(operators, func(other id.Identity) bool { return other != who.ID && !st.Unlisted(other) })
+	})
+	change := Change{Command: fsm.RoomOperator{Room: a.Place, Who: who.ID, On: on}.By}
+	in, _ := a.membershipStatus(who)
+	switch is := slices.Contains(operators, who.ID); {
+	case !in:
+		change.PredictedErr = a.notMemberError(who)
+	case on && is:
+		change.NoOpReason = lang.New("%s is already a moderator of %s.", who.Name, a.Place)
+	case !on && !is && actsAsOperator:
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s moderates %s while its moderators have no access. Add another "+
+			"moderator first: /op NAME", who.Name, a.Place)
+	case !on && !is:
+		change.NoOpReason = lang.New("%s is not a moderator of %s.", who.Name, a.Place)
+	case a.RoomProperties().Permanent(): // the room needs no operator
+	case !on && len(operators) == 1:
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only moderator of %s. Add another one first: /op NAME", who.Name, a.Place)
+	case !on && actsAsOperator && !otherHasAccess:
+		change.PredictedErr = newRefusal(fsm.LastOperator, "The other moderators of %s have no access. Add another one first: /op NAME", a.Place)
 	}
-	return out
+	return change, nil
 }
 
-// setRegisteredOnly sets whether the room is restricted to registered users.
-func setRegisteredOnly(c Call) Outcome {
-	on, errText := parseOnOff(c)
-	if errText != "" {
-		return refuse(errText)
+// formatBanDuration formats the duration of a ban or mute. Zero means permanent.
+func formatBanDuration(d id.Duration) *lang.Phrase {
+	if d == 0 {
+		return lang.New("without an end")
 	}
-	return c.toOutcome(c.actor().SetRegisteredOnly(on))
+	return lang.New("for %s", texts.DurationAsTyped(d))
 }
 
-// setReadOnly sets whether only operators may post in the room.
-func setReadOnly(c Call) Outcome {
-	on, errText := parseOnOff(c)
-	if errText != "" {
-		return refuse(errText)
-	}
-	return c.toOutcome(c.actor().SetReadOnly(on))
+// ReplacedBanNote returns a note that the user's existing ban or mute in the actor's room is being replaced. The note
+// begins with a space. It is "" if the user has no such ban or mute.
+func (a Actor) ReplacedBanNote(kind ban.Kind, who User) (note string) {
+	a.View(func(st *fsm.State) {
+		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {
+			note = a.describeReplacedBan(old, kind, st.Time())
+		}
+	})
+	return note
 }
 
-// runSlowModeCommand sets how long each user has to wait between two messages in the room.
-func runSlowModeCommand(c Call) Outcome {
-	if c.Args == "" {
-		return refuseWithUsage(c)
+// describeReplacedBan describes a ban or mute that a new one replaces.
+func (a Actor) describeReplacedBan(b ban.Ban, kind ban.Kind, now id.Time) string {
+	switch terms := texts.BanSuffix(a.Lang, b, now); {
+	case kind == ban.Mute && b.Until == 0:
+		return a.Lang.Text(" This replaces the mute without an end%s.", terms)
+	case kind == ban.Mute:
+		return a.Lang.Text(" This replaces the mute%s.", terms)
+	case b.Until == 0:
+		return a.Lang.Text(" This replaces the ban without an end%s.", terms)
+	default:
+		return a.Lang.Text(" This replaces the ban%s.", terms)
 	}
-	duration, err := amount.Span(c.Args)
-	if on, notSwitch := amount.Switch(c.Args); err != nil && (on || notSwitch != nil) {
-		return c.refusef("%v. To end slow mode: /slow off", err)
-	}
-	d, errText := toBoundedDuration(c, duration, fsm.MaxSlow)
-	if errText != "" {
-		return refuse(errText)
-	}
-	return c.toOutcome(c.actor().SetSlowMode(d))
 }

@@ -1,85 +1,97 @@
 package chat
 
 import (
-	"strings"
+	"fmt"
+	"slices"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/texts"
-	"moniker/sshfront/lang"
+	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/text/lang"
 )
 
-// Keeps parses a room's retention period, which is a duration, "nothing" or "default". The result is encoded as in
-// room.Room. The error is a user-facing sentence.
-func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
-	word := strings.ToLower(foldWidth(typed))
-	duration, err := amount.Age(typed)
-	_, notSwitch := amount.Switch(typed)
-	switch period := fsmtime.FromDuration(duration); {
-	case word == "nothing":
-		return room.KeepsNothing, nil
-	case word == "default", duration == amount.Forever && cluster.Age == 0:
-		return 0, nil
-	case notSwitch == nil: // "off" and "0" could mean either no retention or no limit
-		return 0, lang.New("%.40s is not clear. Write a duration such as 30d, nothing, or default.", typed)
-	case err != nil:
-		return 0, lang.New("%v, or nothing, or default.", err)
-	case period == 0 || !cluster.Allows(period):
-		return 0, lang.New("A room can keep messages for %s to %s.", texts.DurationAsTyped(fsm.MinKeeps), texts.DurationAsTyped(cluster.Longest()))
-	default:
-		return period, nil
+// SetRetention sets the retention period of the actor's room. The typed parameter is the period as the actor entered
+// it. A human must confirm the change if it may erase messages.
+func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error) {
+	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, PredictedErr: a.CheckOperator()}
+	if retention == 0 || change.PredictedErr != nil {
+		return change, nil
 	}
+	now := fsm.Query(a.View, (*fsm.State).Clock)
+	n, exact := a.countRoomMessages(RetentionCutoff(now, retention), a.Place)
+	messages := formatMessageCount(n, exact)
+	question := fmt.Sprint("/keep ", a.Place, " ", retention)
+	var refusal error
+	if retention == room.KeepsNothing {
+		change.Note = a.fixedNoteFunc("Keeping nothing erases %s now.", messages)
+		refusal = confirmationError(question, "This permanently erases all messages of %s: %s. To do that, type again: /keep %s", a.Place, messages, typed)
+	} else {
+		change.Note = a.fixedNoteFunc("An age of %s erases %s now.", texts.DurationAsTyped(retention), messages)
+		refusal = confirmationError(question, "This permanently erases the messages of %s that are older than %s: %s now. To do "+
+			"that, type again: /keep %s",
+			a.Place, texts.DurationAsTyped(retention), messages, typed)
+	}
+	if a.needsConfirmation(question) && (n > 0 || !exact) {
+		return change, refusal
+	}
+	return change, nil
 }
 
-// describeRetention returns a sentence that states how long a room retains its messages.
-func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
-	switch {
-	case r.Keeps == room.KeepsNothing:
-		return l.Text("%s keeps no messages. They reach only users whose current room it is, and online members whom they mention.", r.Name)
-	case r.Keeps > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(min(r.Keeps, cluster.Longest())))
-	case cluster.Age > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(cluster.Age))
+// RetentionCutoff returns the Query.Until value that selects the messages that a retention period would erase now.
+// The period must be positive or room.KeepsNothing.
+func RetentionCutoff(now id.Wall, retention id.Duration) id.Wall {
+	if retention == room.KeepsNothing {
+		return 0
 	}
-	return l.Text("Messages in %s do not expire by age.", r.Name)
+	return now - id.Wall(retention)
 }
 
-// runRetentionCommand implements /keep, which shows or sets the room's retention period.
-func runRetentionCommand(c Call) Outcome {
-	r := c.actor().RoomProperties()
-	cluster := fsm.Query(c.View, (*fsm.State).Retention)
-	if c.Args == "" && c.actor().IsMemberOf(c.Place) {
-		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
-	}
-	if err := c.actor().CheckOperator(); err != nil {
-		return c.errorOutcome(err)
-	}
-	period, err := Keeps(c.Args, cluster)
-	switch {
-	case err != nil:
-		return refuse(c.Lang.Error(err))
-	case period == r.Keeps:
-		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
-	}
-	return c.toOutcome(c.actor().SetRetention(period, c.Args))
+// countRoomMessages counts the messages of an existing room that were posted before the given time. A zero time
+// counts all messages.
+func (a Actor) countRoomMessages(until id.Wall, name string) (n int, exact bool) {
+	var r room.Room
+	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(name) })
+	return a.historyReader().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
 }
 
-// Cutoff returns the Query.Until value that selects the messages older than a retention period. The period must be
-// positive or room.KeepsNothing.
-func Cutoff(now id.Wall, period id.Duration) id.Wall { return ops.RetentionCutoff(now, period) }
-
-// ErasedWith returns queries for the messages of other users that are also erased when a user is erased. The
-// identities come from fsm.State.MayForget.
-func ErasedWith(st *fsm.State, all []id.Identity) []archival.Query {
-	return ops.CollateralErasureQueries(st, all)
+// countOtherUsersMessagesToErase counts the messages of other users that would be erased together with the given
+// identities.
+func (a Actor) countOtherUsersMessagesToErase(identities []id.Identity) (n int, exact bool) {
+	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return CollateralErasureQueries(st, identities) })
+	for _, q := range queries {
+		more, exact := a.historyReader().Count(q)
+		n += more
+		if !exact {
+			return n, false
+		}
+	}
+	return n, true
 }
 
-// RemovedKeyWarnings returns a warning for each removed key whose earlier messages remain when a user is erased.
-func RemovedKeyWarnings(st *fsm.State, who id.Identity) []string {
-	return ops.RemovedKeyWarnings(lang.English, st, who)
+// CollateralErasureQueries returns queries for the messages of other users that are erased together with a user. The
+// identities must come from fsm.State.MayForget.
+func CollateralErasureQueries(st *fsm.State, identities []id.Identity) (queries []archival.Query) {
+	ofOthers := func(r *archival.Row) bool { return !slices.Contains(identities, r.From) }
+	for _, who := range identities {
+		queries = append(queries, archival.Query{Partner: who, Match: ofOthers})
+	}
+	for _, name := range RoomsErasedOnLeave(st, identities[0]) {
+		span, _ := st.Readable(identities[0], name)
+		queries = append(queries, archival.Query{Spans: []archival.Span{span}, Match: ofOthers})
+	}
+	return queries
+}
+
+// RemovedKeyWarnings returns a warning for each key that was added to a user and then removed. Erasing the user does
+// not erase the identity that such a key had before it was added.
+func RemovedKeyWarnings(l lang.Lang, st *fsm.State, who id.Identity) (warnings []string) {
+	for _, key := range st.Keys().Prints(who) {
+		if k, _ := st.Keys().Key(key); k.Removed && !k.First() {
+			warnings = append(warnings, l.Text("Any messages and DMs that a removed key had before it was added remain. "+
+				"An operator can erase them afterwards: moniker admin person forget %s", string(key)))
+		}
+	}
+	return warnings
 }

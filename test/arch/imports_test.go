@@ -26,20 +26,6 @@ func isSharedLibrary(pkg string) bool {
 	return isUnderDir(pkg, "test/support") && !isUnderDir(pkg, "test/support/ledger")
 }
 
-// frontendTestHelpers lists the helper packages for the front end's tests. They cannot live under test/, because the
-// fake cluster must import sshfront/internal to implement its interfaces.
-var frontendTestHelpers = []string{"sshfront/internal/fakecluster", "sshfront/internal/fronttest", "sshfront/internal/testkey"}
-
-// bridgeTestHelper is the helper package through which the front end's tests run the bridges. The tests cannot import
-// the bridges directly, because those are internal to cmd/moniker.
-const bridgeTestHelper = "cmd/moniker/bridge/bridgetest"
-
-// commandHelper holds the fixtures that the tests of cmd/moniker share.
-const commandHelper = "cmd/moniker/internal/cmdtest"
-
-// isTestCode reports whether a file is a test or belongs to frontendTestHelpers.
-func (f sourceFile) isTestCode() bool { return f.test || isUnderDir(f.pkg, frontendTestHelpers...) }
-
 func TestImportsRespectLayers(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
@@ -51,14 +37,8 @@ func TestImportsRespectLayers(t *testing.T) {
 			}
 			for _, imp := range f.imports() {
 				localPath, ok := strings.CutPrefix(imp, "moniker/")
-				if ok && localPath == bridgeTestHelper && top == "sshfront" && f.isTestCode() {
-					continue
-				}
-				if ok && !isUnderDir(localPath, allowed...) && !(f.isTestCode() && isSharedLibrary(localPath)) {
+				if ok && !isUnderDir(localPath, allowed...) && !(f.test && isSharedLibrary(localPath)) {
 					report("%s: %s may not import %s", f.path, top, imp)
-				}
-				if ok && (isUnderDir(localPath, frontendTestHelpers...) || localPath == bridgeTestHelper || localPath == commandHelper) && !f.isTestCode() {
-					report("%s: only tests may import %s", f.path, imp)
 				}
 				if ok && isUnderDir(f.pkg, "test/support/rig") && !isUnderDir(localPath, "test/support/long", "test/support/ports", "test/support/sources") {
 					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
@@ -71,13 +51,13 @@ func TestImportsRespectLayers(t *testing.T) {
 	}
 	enforceRule(t, r)
 	assertRejects(t, r, "Go code belongs in", exampleFile("util/a.go", ""))
-	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/chat/a.go", `import "moniker/cluster"`))
+	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/slash/a.go", `import "moniker/cluster"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/support/ports"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/sim"`))
-	assertRejects(t, r, "only tests may import", exampleFile("sshfront/a.go", `import "moniker/sshfront/internal/fakecluster"`))
-	assertRejects(t, r, "only tests may import", exampleFile("cmd/moniker/a.go", `import "moniker/cmd/moniker/bridge/bridgetest"`))
-	assertRejects(t, r, "only tests may import", exampleFile("cmd/moniker/a.go", `import "moniker/cmd/moniker/internal/cmdtest"`))
-	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/cmd/moniker/bridge"`))
+	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a.go", `import "moniker/test/support/fakecluster"`))
+	assertRejects(t, r, "cmd may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/bridgetest"`))
+	assertRejects(t, r, "cmd may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/cmdtest"`))
+	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/cmd/moniker/client/bridge"`))
 	assertRejects(t, r, "may import the rig", exampleFile("test/support/rig/a.go", `import "moniker/fsm"`))
 	assertRejects(t, r, "may import raft", exampleFile("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
@@ -88,23 +68,23 @@ func TestChatLogicDoesNotDependOnSlashCommands(t *testing.T) {
 			if f.test {
 				continue
 			}
-			if isUnderDir(f.pkg, "sshfront/internal/host", "sshfront/internal/ops", "sshfront/internal/texts") && slices.Contains(f.imports(), "moniker/sshfront/chat") {
-				report("%s imports chat", f.path)
+			if isUnderDir(f.pkg, "sshfront/chat/host", "sshfront/chat", "sshfront/chat/texts") && slices.Contains(f.imports(), "moniker/sshfront/slash") {
+				report("%s imports slash", f.path)
 			}
-			if isUnderDir(f.pkg, "sshfront/internal/exec") && strings.Contains(f.text, "chat.Parse") {
-				report("%s builds a slash command: call package ops", f.path)
+			if isUnderDir(f.pkg, "sshfront/exec") && strings.Contains(f.text, "slash.Parse") {
+				report("%s builds a slash command: call package chat", f.path)
 			}
 		}
 	}
 	enforceRule(t, r)
-	assertRejects(t, r, "imports chat", exampleFile("sshfront/internal/host/a.go", `import "moniker/sshfront/chat"`))
-	assertRejects(t, r, "builds a slash command", exampleFile("sshfront/internal/exec/a.go", `var _ = chat.Parse("/who")`))
+	assertRejects(t, r, "imports slash", exampleFile("sshfront/chat/host/a.go", `import "moniker/sshfront/slash"`))
+	assertRejects(t, r, "builds a slash command", exampleFile("sshfront/exec/a.go", `var _ = slash.Parse("/who")`))
 }
 
 func TestFrontEndSubpackagesDoNotImportSSH(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
-			if !isUnderDir(f.pkg, "sshfront/line", "sshfront/render", "sshfront/chat", "sshfront/nick", "sshfront/markup", "sshfront/safe") {
+			if !isUnderDir(f.pkg, "sshfront/terminal/line", "sshfront/text/render", "sshfront/slash", "sshfront/text/nick", "sshfront/text/markup", "sshfront/text/safe") {
 				continue
 			}
 			for _, imp := range f.imports() {
@@ -115,8 +95,8 @@ func TestFrontEndSubpackagesDoNotImportSSH(t *testing.T) {
 		}
 	}
 	enforceRule(t, r)
-	assertRejects(t, r, "imports golang.org", exampleFile("sshfront/line/a.go", `import "golang.org/x/crypto/ssh"`))
-	assertRejects(t, r, "imports moniker", exampleFile("sshfront/chat/a.go", `import "moniker/sshfront"`))
+	assertRejects(t, r, "imports golang.org", exampleFile("sshfront/terminal/line/a.go", `import "golang.org/x/crypto/ssh"`))
+	assertRejects(t, r, "imports moniker", exampleFile("sshfront/slash/a.go", `import "moniker/sshfront"`))
 }
 
 // isImpureImport reports whether a package gives access to time, goroutines, shared memory or I/O.

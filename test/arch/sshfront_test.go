@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -14,9 +15,11 @@ func TestFrontEndDocListsEachPackageOnce(t *testing.T) {
 	}
 	var listed, existing []string
 	for _, row := range regexp.MustCompile(`(?m)^//\t([\w/]+)  `).FindAllStringSubmatch(string(doc), -1) {
-		listed = append(listed, row[1])
+		if !strings.HasPrefix(row[1], "test/") {
+			listed = append(listed, row[1])
+		}
 	}
-	part := regexp.MustCompile(`^sshfront/((?:internal/(?:suite/)?)?\w+)$`)
+	part := regexp.MustCompile(`^sshfront/((?:(?:text|limit|chat|terminal)/)?\w+)$`)
 	for _, f := range repoFiles(t) {
 		if m := part.FindStringSubmatch(f.pkg); m != nil && !slices.Contains(existing, m[1]) {
 			existing = append(existing, m[1])

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // Rooms and words in the generated messages that the search cases rely on.

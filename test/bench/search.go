@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // Target read latencies, in milliseconds.

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/nick"
+	"moniker/sshfront/text/nick"
 	"moniker/test/support/rig"
 )
 

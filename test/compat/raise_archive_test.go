@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cluster/archive"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm/archival"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // TestRaiseArchivesExistingMessages takes over a cluster of 0.1.0 whose lobby history is at its limit, and then posts
@@ -100,7 +100,7 @@ func readArchivedRows(t *testing.T, n *node) []archival.Row {
 // openArchive opens the archive in a data directory, and fails the test unless it is complete.
 func openArchive(t *testing.T, dir string) *archive.DB {
 	t.Helper()
-	r, _, err := folder.ReadRecord(dir)
+	r, _, err := datadir.ReadRecord(dir)
 	must(t, err)
 	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Searchable, hclog.NewNullLogger())
 	must(t, err)

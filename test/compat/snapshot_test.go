@@ -10,7 +10,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/store"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/test/chaos/autopsy"
 )
@@ -56,7 +56,7 @@ func TestRecordedSnapshotsMatchTheirMetaSums(t *testing.T) {
 	forEachRelease(t, releasesSince("0.7.0"), func(t *testing.T, r release) {
 		dir := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
-		record, _, err := folder.ReadRecord(dir)
+		record, _, err := datadir.ReadRecord(dir)
 		must(t, err)
 		disk, err := store.OpenReadOnly(dir, record.Cluster+"/"+record.Node)
 		must(t, err)

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/bot"
-	"moniker/sshfront/resume"
+	"moniker/sshfront/terminal/resume"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"

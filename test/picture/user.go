@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/line"
+	"moniker/sshfront/terminal/line"
 	"moniker/test/support/rig"
 )
 

@@ -13,7 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/fsm/id"
 	"moniker/sshfront"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
 	"moniker/test/sim"
 	"moniker/transport/memnet"
 )

@@ -19,10 +19,10 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/markup"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/render"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/nick"
+	"moniker/sshfront/text/render"
 	"moniker/test/support/memlog"
 )
 
@@ -74,9 +74,9 @@ func randomQueryFromScreen(r *rand.Rand, m history.Message) string {
 }
 
 // searchFindsMessage reports whether any result page of query contains the message with the given id.
-func searchFindsMessage(c chat.Call, query string, at id.Event) bool {
-	for out := chat.Parse("/search " + query).Run(c); !out.Refused; out = chat.Parse("/search").Run(c) {
-		if slices.ContainsFunc(out.Shown, func(m chat.Said) bool { return m.ID == at }) {
+func searchFindsMessage(c slash.Call, query string, at id.Event) bool {
+	for out := slash.Parse("/search " + query).Run(c); !out.Refused; out = slash.Parse("/search").Run(c) {
+		if slices.ContainsFunc(out.Shown, func(m slash.Said) bool { return m.ID == at }) {
 			return true
 		}
 		c.Searched = out.Search
@@ -143,7 +143,7 @@ func TestSearchFindsMessageByWordsCopiedFromScreen(t *testing.T) {
 	t.Log("-seed", n)
 	r := rand.New(rand.NewPCG(n, 0))
 	log, post := newLobby(t)
-	var c chat.Call
+	var c slash.Call
 	c.Who, c.Place = author, room.Lobby
 	c.Now, c.View = log.Wall(), func(f func(*fsm.State)) { f(log.State) }
 	check := func(where string, m history.Message) {

@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/fake"
+	"moniker/test/support/fake"
 	"moniker/test/support/memlog"
 )
 

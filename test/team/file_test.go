@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/test/support/fake"
 )
 
 // credential is a plain key, or a pair of an authority and a principal. The zero value is a missing key.

@@ -20,9 +20,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/resume"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fake"
 	"moniker/test/support/memlog"
 )
 

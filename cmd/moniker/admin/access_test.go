@@ -17,7 +17,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/nick"
+	"moniker/sshfront/text/nick"
 	"moniker/test/support/long"
 	"moniker/test/support/memlog"
 )

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
 )
 
 // allowSyncJSON is the output of `allow sync`.

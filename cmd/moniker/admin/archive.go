@@ -12,10 +12,10 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/cli/archivetext"
 	"moniker/fsm/archival"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // Repairer repairs the node's archive. See cluster.Archive for its methods.

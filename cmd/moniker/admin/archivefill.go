@@ -12,14 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/backup"
+	"moniker/cmd/moniker/backup/backupset"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/backupset"
-	"moniker/cmd/moniker/internal/cmdio"
+	"moniker/cmd/moniker/cli/archivetext"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // Spool is a temporary file. Close deletes it.

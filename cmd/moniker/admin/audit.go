@@ -13,9 +13,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/amount"
+	"moniker/sshfront/text/nick"
 )
 
 // auditEntryJSON is an entry of the audit log.

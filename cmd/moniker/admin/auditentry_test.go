@@ -16,7 +16,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
-	"moniker/sshfront/keycode"
+	"moniker/sshfront/chat/keycode"
 	"moniker/transport"
 )
 

@@ -11,12 +11,12 @@ import (
 
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/cmd/moniker/internal/cmdio"
+	"moniker/cmd/moniker/cli/archivetext"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/safe"
 )
 
 // Confirm is a hidden flag that the local client adds to the backup command. It makes the node read an

@@ -12,9 +12,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/plain"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/amount"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/render"
 )
 
 // banJSON is a ban or a mute that applies to the whole cluster or to one room.

@@ -10,8 +10,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/render"
 )
 
 const carol = id.Identity("SHA256:cccccccccccccccccccccccccccccccccccccccccc0")

@@ -12,8 +12,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/nick"
 )
 
 // targetArg is a parsed argument that identifies a user or a network, such as WHO in `ban add WHO`. Exactly one field

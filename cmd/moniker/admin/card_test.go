@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 )
 
@@ -41,7 +41,7 @@ func newClusterAdvertising(t *testing.T, first, second string) *fakeCluster {
 	f.mustApply(0, fsm.Register{Node: node2, Incarnation: inc2 + 1, Replaces: inc2, Peer: "127.0.0.1:7202", SSH: second, Version: fsm.Newest})
 	f.self = inc3
 	var err error
-	if f.hostKeys.Now, _, err = folder.NewHostKey(); err != nil {
+	if f.hostKeys.Now, _, err = datadir.NewHostKey(); err != nil {
 		t.Fatal(err)
 	}
 	return f

@@ -11,8 +11,8 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // withYesFlag adds the --yes flag to a command that asks for confirmation.

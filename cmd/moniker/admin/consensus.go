@@ -11,7 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 const (

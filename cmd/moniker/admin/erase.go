@@ -19,10 +19,10 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/export"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/chat/export"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // countTimeout is the time limit of countMessagesWithTimeout.
@@ -55,7 +55,7 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 		return err
 	}
 	if onlyRoom != "" {
-		if onlyRoom, err = chat.Room(onlyRoom); err != nil {
+		if onlyRoom, err = slash.Room(onlyRoom); err != nil {
 			return cli.Failf("", "%s", err)
 		}
 	}
@@ -231,9 +231,9 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 			addresses = len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
-			emptied = chat.EmptiedBy(s, all[0])
-			remaining = chat.RemovedKeyWarnings(s, all[0])
-			ofOthers = chat.ErasedWith(s, all)
+			emptied = slash.EmptiedBy(s, all[0])
+			remaining = slash.RemovedKeyWarnings(s, all[0])
+			ofOthers = slash.ErasedWith(s, all)
 		}
 	})
 	switch {
@@ -300,7 +300,7 @@ func (c *call) roomDeleteCommand() *cobra.Command {
 }
 
 func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error {
-	name, err := chat.Room(arg)
+	name, err := slash.Room(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/export"
+	"moniker/sshfront/chat/export"
 )
 
 // newClusterWithMessages returns a fake cluster in which dave has posted 25 messages in the lobby and one in the

@@ -10,9 +10,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
-	"moniker/sshfront/record"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // eventJSON is one event in the output of `watch` or `nick history`. Fields that do not apply to the event's kind are

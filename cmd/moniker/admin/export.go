@@ -9,13 +9,13 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/cli/archivetext"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/export"
-	"moniker/sshfront/render"
+	"moniker/sshfront/chat/export"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/render"
 )
 
 const exportHelp = "\n\nDeleted messages are left out. The export is complete if the exit status is 0,\n" +
@@ -72,7 +72,7 @@ func (c *call) readStateAudited(ctx context.Context, gather func(*fsm.State)) er
 }
 
 func (c *call) runRoomExport(cmd *cobra.Command, arg string, x export.Export) error {
-	name, err := chat.Room(arg)
+	name, err := slash.Room(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}

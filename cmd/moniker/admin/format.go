@@ -16,12 +16,12 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
-	"moniker/sshfront/when"
+	"moniker/sshfront/text/amount"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/nick"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
+	"moniker/sshfront/text/when"
 )
 
 // showJSON writes v as one line of JSON.

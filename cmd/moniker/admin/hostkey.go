@@ -15,7 +15,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -213,7 +213,7 @@ func (c *call) hostKeyRotateCommand() *cobra.Command {
 			return cli.Failf("To use it from now on: moniker admin hostkey rotate --finish", "there is a new host key already, which is offered to clients.")
 		default:
 			var err error
-			if keys.Next, _, err = folder.NewHostKey(); err != nil {
+			if keys.Next, _, err = datadir.NewHostKey(); err != nil {
 				return c.hostKeysError("create", err)
 			}
 		}

@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/fsm/id"
 )
 
 func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 	f := newPopulatedCluster(t)
-	old, _, err := folder.NewHostKey()
+	old, _, err := datadir.NewHostKey()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func newClusterMidRotation(t *testing.T) (f *fakeCluster, keys hostKeysJSON) {
 	f = newPopulatedCluster(t)
 	f.restartNode1()
 	var err error
-	if f.hostKeys.Now, _, err = folder.NewHostKey(); err == nil {
+	if f.hostKeys.Now, _, err = datadir.NewHostKey(); err == nil {
 		err = json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys)
 	}
 	if err != nil {
@@ -149,7 +149,7 @@ func TestStaleNodeDoesNotRestoreRetiredHostKey(t *testing.T) {
 	var keys [3][]byte
 	for i := range keys {
 		var err error
-		if keys[i], _, err = folder.NewHostKey(); err != nil {
+		if keys[i], _, err = datadir.NewHostKey(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/people"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // recentDays is how many days a user counts as recently active after the user's last session.

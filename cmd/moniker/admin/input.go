@@ -11,8 +11,8 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
-	"moniker/sshfront/plain"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/safe"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // keyJSON is one of a user's login keys.

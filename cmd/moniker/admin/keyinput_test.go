@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/fake"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/test/support/fake"
 )
 
 func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/plain"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/render"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/render"
 )
 
 // keyList abstracts over the allowlist and the operator list, so that both can share the add and remove commands.

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"moniker/cmd/moniker/internal/accesstext"
+	"moniker/cmd/moniker/cli/accesstext"
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // findSessionsNotOnAllowlist returns the open sessions whose keys the allowlist does not admit.

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/nick"
+	"moniker/sshfront/text/nick"
 )
 
 // nickWithSkeletons parses a nickname and computes its skeletons, as the SSH server does before it proposes a claim.

@@ -12,9 +12,9 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/plain"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/plain"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // motdJSON is the message of the day.

@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // networkJSON describes a network that users connect from, and the users that a ban of the network would affect.

@@ -15,9 +15,9 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/nick"
 )
 
 // nickJSON describes a nickname, its owner and its sessions.
@@ -216,7 +216,7 @@ type nickLookup struct {
 // lookupNick looks up a nickname given by an operator. A lookalike nickname is reported but never matched, because it
 // belongs to another user.
 func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
-	owned, last := chat.Owners(s, lease.Nick(requested))
+	owned, last := slash.Owners(s, lease.Nick(requested))
 	if owned.Key == requested.Key {
 		return nickLookup{requested: requested, Status: owned, lastOwner: owned.Owner, lastNick: owned.Display}
 	}
@@ -227,7 +227,7 @@ func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
 func (n nickLookup) notInUseError() error {
 	hint := nickListHint
 	if n.similar != "" {
-		hint = n.similar + chat.Unlike(n.requested.Display, n.similar) + " looks similar, but is another nickname.\n" + hint
+		hint = n.similar + slash.Unlike(n.requested.Display, n.similar) + " looks similar, but is another nickname.\n" + hint
 	}
 	return cli.Failf(hint, "no user has the nickname %s.", n.requested.Display)
 }

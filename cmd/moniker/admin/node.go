@@ -17,7 +17,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // memberJSON describes a cluster node in JSON output.

@@ -13,7 +13,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 )
 
@@ -42,7 +42,7 @@ func forEachOldLevel(t *testing.T, test func(t *testing.T, f *fakeCluster)) {
 }
 
 func TestOnlyNodeTokenAndBackupChangeOldData(t *testing.T) {
-	hostKey, _, err := folder.NewHostKey()
+	hostKey, _, err := datadir.NewHostKey()
 	if err != nil {
 		t.Fatal(err)
 	}

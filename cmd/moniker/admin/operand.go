@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/safe"
 )
 
 // Operand is the kind of a command's last argument, for commands that can read that argument from standard input.

@@ -12,8 +12,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/pubkey"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/nick"
 )
 
 // operatorJSON describes a cluster operator in JSON output.

@@ -12,8 +12,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/render"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/render"
 )
 
 // minRetentionBytes is the smallest limit that retention.bytes accepts, so that a size typed without its unit cannot
@@ -32,7 +32,7 @@ func (c *call) roomRetentionCommand() *cobra.Command {
 }
 
 func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
-	name, err := chat.Room(args[0])
+	name, err := slash.Room(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
@@ -45,7 +45,7 @@ func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 	}); err != nil {
 		return err
 	}
-	period, err := chat.Keeps(args[1], cluster)
+	period, err := slash.Keeps(args[1], cluster)
 	switch {
 	case err != nil:
 		return &cli.Error{Exit: cli.Usage, What: err.Error()}

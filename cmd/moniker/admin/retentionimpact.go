@@ -10,8 +10,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/render"
+	"moniker/sshfront/slash"
+	"moniker/sshfront/text/render"
 )
 
 // retentionImpact describes the messages that a new retention rule would erase immediately.
@@ -44,7 +44,7 @@ func (c *call) ageLimitImpact(ctx context.Context, scope archival.Span, period i
 	if !q.Everywhere {
 		q.Spans = []archival.Span{scope}
 	}
-	c.node.View(func(s *fsm.State) { q.Until = chat.Cutoff(s.Clock(), period) })
+	c.node.View(func(s *fsm.State) { q.Until = slash.Cutoff(s.Clock(), period) })
 	if q.Until != 0 {
 		e.detail = ", those from before " + timestamp(q.Until).time().Format("2006-01-02 15:04") + " UTC"
 	}

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/nick"
+	"moniker/sshfront/text/nick"
 )
 
 // sessionJSON describes a user's session in JSON output.

@@ -10,9 +10,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/amount"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/render"
 )
 
 // settingJSON describes a cluster setting in JSON output. Its values are formatted as strings that `setting set`

@@ -13,14 +13,14 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/accesstext"
-	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/cli/accesstext"
+	"moniker/cmd/moniker/cli/archivetext"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // statusJSON is the output of `status`.

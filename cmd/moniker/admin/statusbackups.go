@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 // longBackupRetry is the wait from which a restart is worth suggesting. A node delays its first backup by up to 2 minutes.

@@ -5,8 +5,8 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/store"
-	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/sshfront/render"
+	"moniker/cmd/moniker/cli/archivetext"
+	"moniker/sshfront/text/render"
 )
 
 const diskAdvice = `Enlarge the disk or erase messages: see "A disk fills" in troubleshooting.md.`

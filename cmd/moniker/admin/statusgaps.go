@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/cli/archivetext"
 	"moniker/fsm/archival"
-	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
+	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/safe"
 )
 
 const archiveStatusHint = "To see the state of all archives: moniker admin status"

@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // column describes one column of a table whose rows have type T.

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/render"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/render"
 )
 
 func (c *call) teamCommand() *cobra.Command {

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/sshfront"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // obtainTeamConsent asks a plan's questions at a terminal, and returns the plan to apply. Without an answer, the

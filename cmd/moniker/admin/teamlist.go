@@ -9,17 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/team"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
-	"moniker/sshfront/fsmtime"
-	"moniker/sshfront/pubkey"
-	"moniker/sshfront/pushtopic"
-	"moniker/sshfront/record"
-	"moniker/sshfront/render"
+	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/chat/pushtopic"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/fsmtime"
+	"moniker/sshfront/text/render"
 )
 
 // teamMemberJSON is a row of `team list`.

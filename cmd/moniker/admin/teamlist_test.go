@@ -7,7 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/pushtopic"
+	"moniker/sshfront/chat/pushtopic"
 )
 
 func TestTeamListShowsWhoCanBeReached(t *testing.T) {

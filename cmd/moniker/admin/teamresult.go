@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/team"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // teamSyncJSON is the output of `team sync`.

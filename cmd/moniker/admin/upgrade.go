@@ -11,10 +11,10 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/accesstext"
+	"moniker/cmd/moniker/cli/accesstext"
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 // upgradeJSON is the output of `upgrade`. The two levels are equal if there was nothing to do.

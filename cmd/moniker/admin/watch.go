@@ -12,8 +12,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
-	"moniker/sshfront/nick"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/nick"
+	"moniker/sshfront/text/render"
 )
 
 const (

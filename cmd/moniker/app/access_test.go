@@ -10,7 +10,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
@@ -60,7 +60,7 @@ func TestRestoredServerReportsSuspensionUntilItEnds(t *testing.T) {
 	out, _ = startNode(t, c)
 	awaitSyncAdvice(t, c, out, reason)
 	rig.Eventually(t, time.Minute, "the log has the reason", func() bool {
-		log, _ := os.ReadFile(filepath.Join(c.Dir, folder.LogFile))
+		log, _ := os.ReadFile(filepath.Join(c.Dir, datadir.LogFile))
 		return strings.Contains(string(log), reason)
 	})
 	wantContains(t, httpGet(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_standing 4\n")

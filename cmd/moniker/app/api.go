@@ -1,9 +1,9 @@
 package app
 
 import (
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/resources"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/resources"
 	"moniker/transport"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/cmdtest"
 )
 
 // diskFullWriter fails every write with ENOSPC.

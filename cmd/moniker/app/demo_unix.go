@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/demo"
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/node/config"
 )
 
 func demoCommand(s Streams) *cobra.Command {

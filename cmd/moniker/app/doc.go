@@ -18,7 +18,7 @@
 //
 // # Adding an option of serve
 //
-// Add a field to config.Config, a field to folder.Further, and a row to the table in internal/config/options.go. The
+// Add a field to config.Config, a field to datadir.Further, and a row to the table in node/config/options.go. The
 // option then has an environment variable, and the data directory remembers it. Probe the variable in
 // test/compat/variables_test.go, and run .ci/run update.
 package app

@@ -15,8 +15,8 @@ import (
 
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 	"moniker/transport"
@@ -148,7 +148,7 @@ func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 
 // A node that joined a cluster but stopped before it received any state has nothing to recover.
 func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
-	f, err := folder.Open(filepath.Join(t.TempDir(), "n3"), folder.Node)
+	f, err := datadir.Open(filepath.Join(t.TempDir(), "n3"), datadir.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,8 +156,8 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := nodekeys.GenerateClusterKeys(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true},
-		folder.Keys{Node: key})
+	r, keys, err := nodekeys.GenerateClusterKeys(datadir.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true},
+		datadir.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +237,7 @@ func TestRecoveryFromCopiedDataDirChangesClusterIDButNotHostKeys(t *testing.T) {
 
 func TestErrorForCorruptNodeConfigSuggestsRejoining(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, folder.RecordFile), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, datadir.RecordFile), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var output strings.Builder

@@ -11,17 +11,17 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/monitor"
-	"moniker/cmd/moniker/internal/resources"
-	"moniker/cmd/moniker/metrics"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/monitor"
+	"moniker/cmd/moniker/node/monitor/metrics"
+	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/sshfront"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
 )
 
 // newSSHServer returns the SSH server of a node.
@@ -53,7 +53,7 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 // sshCommandsForOtherNodes returns the ssh commands with which a user can connect to the other nodes. In a demo, the
 // commands use the SSH login name instead of the current nickname, because the demo's ssh_config selects the key by
 // login name. An address that several nodes share behind a load balancer is listed once.
-func sshCommandsForOtherNodes(n admin.Node, self folder.Record, name, user string) []string {
+func sshCommandsForOtherNodes(n admin.Node, self datadir.Record, name, user string) []string {
 	var commands []string
 	n.View(func(s *fsm.State) {
 		for _, m := range s.Members().Members() {

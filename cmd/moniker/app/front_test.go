@@ -8,11 +8,11 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
 	"moniker/test/support/memlog"
 )
 
@@ -41,7 +41,7 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 		"":             "ssh -p 2202 robert@127.0.0.1",
 		"d/ssh_config": "ssh -F d/ssh_config bob@n2",
 	} {
-		if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a", SSHConfig: config},
+		if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, datadir.Record{Node: "SHA256:a", SSHConfig: config},
 			"robert", "bob"); !slices.Equal(got, []string{want}) {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -50,7 +50,7 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 	// Behind a load balancer, nodes have the same address.
 	apply(1, fsm.MakeToken{ID: "u", Role: member.Voter, TTL: id.Minute})
 	apply(1, fsm.AddMember{Token: "u", Node: "SHA256:c", Name: "n3", Peer: "127.0.0.1:7203", SSH: "127.0.0.1:2202"})
-	if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, folder.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
+	if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, datadir.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
 		t.Errorf("%q, want the address once", got)
 	}
 }

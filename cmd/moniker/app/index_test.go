@@ -13,8 +13,8 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/markup"
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/render"
 )
 
 // randomMultilingualText returns random sequences of letters and combining marks from many writing systems.

@@ -11,9 +11,9 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/fsm"
 	"moniker/transport"
 )
@@ -21,8 +21,8 @@ import (
 // enroller makes a node a member of a cluster, by bootstrapping or joining one.
 type enroller struct {
 	config     config.Config
-	dir        *folder.Folder
-	prevRecord folder.Record // the node record (node.json) saved by the previous start
+	dir        *datadir.Folder
+	prevRecord datadir.Record // the node record (node.json) saved by the previous start
 	network    *boundNetwork
 	secret     config.SharedSecret
 	standby    *standbyNode
@@ -31,11 +31,11 @@ type enroller struct {
 // enroll generates a key for a new node and makes the node a member of a new or existing cluster. For a node that is
 // already a member, it only saves the node record (node.json). The node's certificate is written last and marks the
 // enrollment as complete. Rerunning the same command line therefore resumes an interrupted enrollment.
-func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
+func (e enroller) enroll(ctx context.Context, r datadir.Record) (datadir.Record, datadir.Keys, error) {
 	f := e.dir
 	if e.config.Init && !e.config.HasPeers() && config.IsNewNode(r) { // with --peers, discoverCluster checks for an existing cluster instead
 		if err := checkNoExistingCluster(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
-			return r, folder.Keys{}, err
+			return r, datadir.Keys{}, err
 		}
 	}
 	keys, err := f.Keys()
@@ -46,22 +46,22 @@ func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, f
 	// same key
 	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNewNode(r) && keys.Cert == nil) {
 		if r.Initialised {
-			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
+			return r, keys, datadir.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}
 		if keys.Node, err = transport.NewNodeKey(rand.Reader); err != nil {
 			return r, keys, err
 		}
-		if err := f.SetKeys(folder.Keys{Node: keys.Node}); err != nil {
+		if err := f.SetKeys(datadir.Keys{Node: keys.Node}); err != nil {
 			return r, keys, err
 		}
 	}
 	if r.Node != "" && r.Node != keys.Node.ID() {
-		return r, keys, folder.Damaged(f.Path("node.key"), "it belongs to another node")
+		return r, keys, datadir.Damaged(f.Path("node.key"), "it belongs to another node")
 	}
 	r.Node = keys.Node.ID()
 	if keys.Cert == nil || r.Cluster == "" {
 		if r.Initialised {
-			return r, keys, folder.Damaged(f.Path("node.crt"), "it is missing, or "+folder.RecordFile+" has no cluster id")
+			return r, keys, datadir.Damaged(f.Path("node.crt"), "it is missing, or "+datadir.RecordFile+" has no cluster id")
 		}
 		if r, keys, err = e.bootstrapOrJoin(ctx, r, keys); err != nil {
 			return r, keys, err
@@ -75,15 +75,15 @@ func (e enroller) enroll(ctx context.Context, r folder.Record) (folder.Record, f
 		r = e.resolveOwnAddress(ctx, r, keys.Node)
 	}
 	if err := keys.Credentials(r.Cluster).Validate(); err != nil {
-		return r, keys, folder.Damaged(f.Dir(), err.Error())
+		return r, keys, datadir.Damaged(f.Dir(), err.Error())
 	}
 	if keys.Host == nil {
-		return r, keys, folder.Damaged(f.Path(folder.HostKeyFile), "it is missing")
+		return r, keys, datadir.Damaged(f.Path(datadir.HostKeyFile), "it is missing")
 	}
 	return r, keys, f.SetRecord(r)
 }
 
-func (e enroller) bootstrapOrJoin(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+func (e enroller) bootstrapOrJoin(ctx context.Context, r datadir.Record, keys datadir.Keys) (datadir.Record, datadir.Keys, error) {
 	switch c := e.config; {
 	case c.HasPeers():
 		return e.discoverCluster(ctx, r, keys)
@@ -96,7 +96,7 @@ func (e enroller) bootstrapOrJoin(ctx context.Context, r folder.Record, keys fol
 }
 
 // bootstrapCluster creates the ID and keys of a new cluster. It fails if the shared secret may be guessable.
-func (e enroller) bootstrapCluster(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+func (e enroller) bootstrapCluster(r datadir.Record, keys datadir.Keys) (datadir.Record, datadir.Keys, error) {
 	if e.secret.BootstrapErr != nil {
 		return r, keys, e.secret.BootstrapErr
 	}
@@ -104,7 +104,7 @@ func (e enroller) bootstrapCluster(r folder.Record, keys folder.Keys) (folder.Re
 }
 
 // joinCluster asks the nodes at c.Join, one after the other, to add this node to their cluster.
-func joinCluster(ctx context.Context, c config.Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
+func joinCluster(ctx context.Context, c config.Config, r datadir.Record, keys datadir.Keys, network *boundNetwork) (datadir.Record, datadir.Keys, error) {
 	if c.Token == nil {
 		return r, keys, config.MissingTokenError()
 	}
@@ -128,13 +128,13 @@ func joinCluster(ctx context.Context, c config.Config, r folder.Record, keys fol
 	return r, keys, combineJoinErrors(failures)
 }
 
-func newJoinRequest(r folder.Record, answers bool) cluster.Applicant {
+func newJoinRequest(r datadir.Record, answers bool) cluster.Applicant {
 	return cluster.Applicant{Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
 }
 
 // applyJoinResponse copies the cluster ID, credentials and members that the node at addr sent into the record and
 // keys.
-func applyJoinResponse(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_ folder.Record, _ folder.Keys, err error) {
+func applyJoinResponse(addr string, j cluster.Joined, r datadir.Record, keys datadir.Keys) (_ datadir.Record, _ datadir.Keys, err error) {
 	keys.CA = j.CA
 	keys.Cert = j.Cert
 	keys.HostPEM = j.Secrets

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/transport"
 )
 
@@ -50,7 +50,7 @@ func warnIfResolvedToLoopback(log hclog.Logger, l net.Listener, addr, flag strin
 }
 
 // listenForMetrics opens the listener for --metrics. It returns nil if the option is not set.
-func listenForMetrics(r folder.Record) (net.Listener, error) {
+func listenForMetrics(r datadir.Record) (net.Listener, error) {
 	if r.Metrics == "" {
 		return nil, nil
 	}

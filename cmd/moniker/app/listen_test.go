@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/cmdtest"
 	"moniker/transport"
 )
 

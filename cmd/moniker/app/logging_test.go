@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -32,7 +32,7 @@ func busyAddress(t *testing.T) string {
 
 func readLog(t *testing.T, dir string) string {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(dir, folder.LogFile))
+	data, err := os.ReadFile(filepath.Join(dir, datadir.LogFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestSIGHUPReopensLog(t *testing.T) {
 	out := new(rig.Output)
 	dir, _, _ := startServeCommand(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
 	out.Await(t, "n1 is ready")
-	path := filepath.Join(dir, folder.LogFile)
+	path := filepath.Join(dir, datadir.LogFile)
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}

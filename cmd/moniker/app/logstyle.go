@@ -6,17 +6,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/nodelog"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/nodelog"
 )
 
 // logStyleFromConfig returns the log style selected by c and by the options saved in its data directory. It works
 // even if c is invalid.
 func logStyleFromConfig(c config.Config) nodelog.Style {
-	var prev folder.Record
+	var prev datadir.Record
 	if c.Dir != "" {
-		prev, _, _ = folder.ReadRecord(c.Dir) // a read error is reported later, when the node starts
+		prev, _, _ = datadir.ReadRecord(c.Dir) // a read error is reported later, when the node starts
 	}
 	return nodelog.StyleFromOptions(c.EffectiveNodeSettings(prev))
 }

@@ -11,15 +11,15 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/store"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/backupset"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/monitor"
-	"moniker/cmd/moniker/internal/nodebackup"
-	"moniker/cmd/moniker/internal/nodekeys"
-	"moniker/cmd/moniker/internal/recovery"
-	"moniker/cmd/moniker/internal/resources"
-	"moniker/cmd/moniker/metrics"
+	"moniker/cmd/moniker/backup/backupset"
+	"moniker/cmd/moniker/backup/nodebackup"
+	"moniker/cmd/moniker/backup/recovery"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/monitor"
+	"moniker/cmd/moniker/node/monitor/metrics"
+	"moniker/cmd/moniker/node/nodekeys"
+	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -107,7 +107,7 @@ func persistFeatureLevel(ctx context.Context, node *cluster.Node, p nodeDeps) {
 		}
 		p.record.Level = level
 		if err := p.folder.SetRecord(p.record); err != nil {
-			p.log.Error("cannot write the feature level to "+folder.RecordFile, "error", err)
+			p.log.Error("cannot write the feature level to "+datadir.RecordFile, "error", err)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func saveAncestorClusters(ctx context.Context, node *cluster.Node, p nodeDeps) {
 
 // installHostKeys persists new SSH host keys, starts serving them and logs the change.
 func (d nodeDeps) installHostKeys(host cluster.HostKeys) error {
-	if err := d.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
+	if err := d.folder.SetKeys(datadir.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
 	if err := d.hostKeys.Set(host); err != nil {

@@ -13,9 +13,9 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/ports"
 )
 
@@ -171,7 +171,7 @@ func TestTildeExpandsToHomeDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, errs := runMoniker(t, append([]string{"serve", "--dir=~/n1", "--join", ports.FreeAddr(t), "--token", "@~/token"}, node...)...)
-	if _, err := os.Stat(filepath.Join(home, "n1", folder.LogFile)); err != nil || !strings.Contains(errs, "token is empty") {
+	if _, err := os.Stat(filepath.Join(home, "n1", datadir.LogFile)); err != nil || !strings.Contains(errs, "token is empty") {
 		t.Errorf("%v: %s", err, errs)
 	}
 	if err := os.MkdirAll("~/old", 0o700); err != nil {

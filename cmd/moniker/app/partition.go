@@ -3,8 +3,8 @@ package app
 import (
 	"sync"
 
-	"moniker/cmd/moniker/switchboard"
 	"moniker/transport"
+	"moniker/transport/switchboard"
 )
 
 // newPartitionableNetwork returns a network whose links the demo cuts and heals by writing commands to the pipe fd.

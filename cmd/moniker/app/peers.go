@@ -7,14 +7,14 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/peers"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/peers"
 	"moniker/transport"
 )
 
 // withPeerAddress returns a copy of r that advertises addr to other nodes.
-func withPeerAddress(r folder.Record, addr string) folder.Record {
+func withPeerAddress(r datadir.Record, addr string) datadir.Record {
 	r.Advertise = addr
 	if addr == r.Peer {
 		r.Advertise = ""
@@ -22,7 +22,7 @@ func withPeerAddress(r folder.Record, addr string) folder.Record {
 	return r
 }
 
-func (e enroller) newDiscoverer(r folder.Record, key transport.NodeKey) peers.Discoverer {
+func (e enroller) newDiscoverer(r datadir.Record, key transport.NodeKey) peers.Discoverer {
 	return peers.Discoverer{
 		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret.Token, Name: r.Name, Peers: config.PeerList(r), Peer: config.OwnPeerEntry(r),
 		Resolver: net.DefaultResolver, Confirmed: e.config.Init, QuietPeriod: e.config.InitWait, OnWait: e.standby.setWaitReason, FormatError: cli.Reason,
@@ -32,7 +32,7 @@ func (e enroller) newDiscoverer(r folder.Record, key transport.NodeKey) peers.Di
 
 // discoverCluster contacts the nodes in --peers on behalf of a new node, and either joins their cluster or bootstraps
 // one.
-func (e enroller) discoverCluster(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+func (e enroller) discoverCluster(ctx context.Context, r datadir.Record, keys datadir.Keys) (datadir.Record, datadir.Keys, error) {
 	e.standby.out.Announce("%s is starting. Its data directory is empty.", r.Name)
 	found, err := e.newDiscoverer(r, keys.Node).Discover(ctx)
 	switch {
@@ -47,7 +47,7 @@ func (e enroller) discoverCluster(ctx context.Context, r folder.Record, keys fol
 // resolveOwnAddress finds the --peers entry of a node that is already a cluster member, and returns r with that entry
 // as the peer address. If there is no such entry, or its hostname does not resolve yet, the node retains its previous
 // address. This is not an error, because a member must always be able to start.
-func (e enroller) resolveOwnAddress(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
+func (e enroller) resolveOwnAddress(ctx context.Context, r datadir.Record, key transport.NodeKey) datadir.Record {
 	if named := r.Advertise == "" || e.config.AdvertisePeer != ""; named && config.OwnPeerEntry(r) != "" {
 		return withPeerAddress(r, config.OwnPeerEntry(r))
 	}
@@ -66,7 +66,7 @@ func (e enroller) resolveOwnAddress(ctx context.Context, r folder.Record, key tr
 
 // withRejoinHint adds instructions for rejoining without a token if err is cluster.ErrRemoved and the node uses
 // --peers. Otherwise it returns err unchanged.
-func withRejoinHint(err error, r folder.Record) error {
+func withRejoinHint(err error, r datadir.Record) error {
 	if r.Peers == "" || !errors.Is(err, cluster.ErrRemoved) {
 		return err
 	}

@@ -12,10 +12,10 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -28,7 +28,7 @@ func newPeerConfigs(t *testing.T, n int) []Config {
 	for range n {
 		list = append(list, ports.FreeAddr(t))
 	}
-	list = config.PeerList(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
+	list = config.PeerList(datadir.Record{Further: datadir.Further{Peers: strings.Join(list, ",")}})
 	all := make([]Config, n)
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
@@ -91,7 +91,7 @@ func TestNodeWaitingForPeersServesProbesButNotSSH(t *testing.T) {
 	all[1].SecretText = cmdtest.Secret + "x"
 	_, stopOther := startNode(t, all[1])
 	awaitStandbyReason(t, c, "(it has another --secret, or none)")
-	if err := errors.Join(stop(), stopOther(), folder.CheckEmpty(c.Dir)); err != nil {
+	if err := errors.Join(stop(), stopOther(), datadir.CheckEmpty(c.Dir)); err != nil {
 		t.Errorf("a node that is stopped while it waits: %v", err)
 	}
 }

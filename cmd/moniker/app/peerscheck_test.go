@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
 )
 

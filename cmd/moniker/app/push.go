@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"moniker/cmd/moniker/internal/dnscache"
 	"moniker/transport"
+	"moniker/transport/dnscache"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/cmdtest"
 )
 
 // resolveOnce returns a transport that has looked up its server, and whose DNS has then failed.

@@ -10,15 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"moniker/cmd/moniker/bridge"
-	"moniker/cmd/moniker/chat"
+	"moniker/cmd/moniker/admin/adminclient"
+	"moniker/cmd/moniker/backup/recovery"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/internal/adminclient"
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/nodelog"
-	"moniker/cmd/moniker/internal/recovery"
-	"moniker/sshfront/amount"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/client/bridge"
+	"moniker/cmd/moniker/client/chat"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/nodelog"
+	"moniker/sshfront/text/amount"
 )
 
 // Main runs a command line and returns its exit status.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 	"moniker/transport"
@@ -26,7 +26,7 @@ func TestPlaceholderSecretPreventsBootstrap(t *testing.T) {
 	alone.Peers, alone.Init = "", true
 	for _, c := range []Config{listed, alone} {
 		cmdtest.WantError(t, Serve(ctx, c), cli.Usage, "the secret in MONIKER_SECRET may be a placeholder that no tool has replaced, which others can guess.")
-		must(t, folder.CheckEmpty(c.Dir))
+		must(t, datadir.CheckEmpty(c.Dir))
 	}
 }
 
@@ -90,7 +90,7 @@ func TestErrorsNeverRevealSecrets(t *testing.T) {
 			for _, format := range []string{"text", "json"} {
 				line := node + strings.ReplaceAll(words, "VALUE", secret) + " --log-format " + format
 				exit, out, errs := runMoniker(t, strings.Fields(line)...)
-				log, _ := os.ReadFile("n1/" + folder.LogFile)
+				log, _ := os.ReadFile("n1/" + datadir.LogFile)
 				if exit == cli.Done || strings.Contains(out+errs+string(log), secret[len(secret)-28:][:12]) {
 					t.Fatalf("%s: exit status %d\n%s%s%s", line, exit, out, errs, log)
 				}

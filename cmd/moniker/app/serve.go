@@ -14,20 +14,20 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/accesstext"
-	"moniker/cmd/moniker/internal/adminclient"
-	"moniker/cmd/moniker/internal/backupset"
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/monitor"
-	"moniker/cmd/moniker/internal/nodekeys"
-	"moniker/cmd/moniker/internal/nodelog"
-	"moniker/cmd/moniker/internal/recovery"
-	"moniker/cmd/moniker/internal/resources"
-	"moniker/cmd/moniker/metrics"
-	"moniker/cmd/moniker/page"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/admin/adminclient"
+	"moniker/cmd/moniker/admin/socket"
+	"moniker/cmd/moniker/backup/backupset"
+	"moniker/cmd/moniker/backup/recovery"
+	"moniker/cmd/moniker/cli/accesstext"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/monitor"
+	"moniker/cmd/moniker/node/monitor/metrics"
+	"moniker/cmd/moniker/node/monitor/page"
+	"moniker/cmd/moniker/node/nodekeys"
+	"moniker/cmd/moniker/node/nodelog"
+	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/sshfront"
 	"moniker/transport"
@@ -35,9 +35,9 @@ import (
 
 // nodeDeps holds the dependencies of a node. Serve sets up all of them before it creates the node.
 type nodeDeps struct {
-	folder          *folder.Folder
-	record          folder.Record
-	keys            folder.Keys
+	folder          *datadir.Folder
+	record          datadir.Record
+	keys            datadir.Keys
 	network         transport.Network // network between nodes; its Listen method returns the already open --peer listener
 	clock           cluster.Clock
 	secret          config.SharedSecret // the cluster's shared secret; may be zero
@@ -64,13 +64,13 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := folder.CheckUser(c.Dir, c.RedactedArgs(), ""); err != nil {
+	if err := datadir.CheckUser(c.Dir, c.RedactedArgs(), ""); err != nil {
 		return err
 	}
-	if err := folder.FinishReplacing(c.Dir); err != nil {
+	if err := datadir.FinishReplacing(c.Dir); err != nil {
 		return err
 	}
-	prev, known, err := folder.ReadRecord(c.Dir)
+	prev, known, err := datadir.ReadRecord(c.Dir)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	f, err := folder.Open(c.Dir, folder.Node)
+	f, err := datadir.Open(c.Dir, datadir.Node)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func serve(ctx context.Context, c config.Config) (err error) {
 
 // serveDataDir runs the node in the open data directory f. prev is the record from the previous start, and r is the
 // record for this start.
-func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, r folder.Record, out *nodelog.Reporter) error {
+func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev, r datadir.Record, out *nodelog.Reporter) error {
 	secret, err := c.LoadSecret(r, out.Log)
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 		return err
 	}
 	p.metricsListener = metricsListener
-	f.Remove(folder.InitRefusedFile)
+	f.Remove(datadir.InitRefusedFile)
 	if p.record.Founder && r.Cluster != p.record.Cluster {
 		p.log.Info("created a new cluster", "cluster", p.record.Cluster)
 	}
@@ -172,9 +172,9 @@ func serveDataDir(ctx context.Context, c config.Config, f *folder.Folder, prev, 
 
 // markDirIfRemoved creates a marker file in the data directory if err reports that the node was removed from its
 // cluster. The demo checks for this file. The returned error includes err.
-func markDirIfRemoved(f *folder.Folder, err error) error {
+func markDirIfRemoved(f *datadir.Folder, err error) error {
 	if errors.Is(err, cluster.ErrRemoved) {
-		return errors.Join(err, f.Write(folder.RemovedFile, nil))
+		return errors.Join(err, f.Write(datadir.RemovedFile, nil))
 	}
 	return err
 }

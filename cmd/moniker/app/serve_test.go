@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdtest"
-	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 	"moniker/transport"
@@ -78,7 +78,7 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 		t.Errorf("n1: %v", err)
 	}
 	for _, dir := range []string{n1.Dir, n2.Dir} {
-		if r, _, err := folder.ReadRecord(dir); err != nil || !r.Initialised || r.Level != fsm.Newest {
+		if r, _, err := datadir.ReadRecord(dir); err != nil || !r.Initialised || r.Level != fsm.Newest {
 			t.Errorf("the record in %s is %+v, %v", dir, r, err)
 		}
 	}
@@ -120,7 +120,7 @@ func wantSameHostKey(t *testing.T, dirs ...string) {
 	t.Helper()
 	var keys []string
 	for _, d := range dirs {
-		data, err := os.ReadFile(filepath.Join(d, folder.HostKeyFile))
+		data, err := os.ReadFile(filepath.Join(d, datadir.HostKeyFile))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,11 +146,11 @@ func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 	c.SSH, c.Peer, c.Metrics = ports.FreeAddr(t), ports.FreeAddr(t), busy
 	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.Metrics = ""
-	if _, ok, _ := folder.ReadRecord(dir); ok {
+	if _, ok, _ := datadir.ReadRecord(dir); ok {
 		t.Error("a node that never ran is remembered")
 	}
 	c.Peer = ports.FreeAddr(t)
-	f, err := folder.Open(dir, folder.Node)
+	f, err := datadir.Open(dir, datadir.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,13 +159,13 @@ func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 }
 
 func TestInterruptedEnrollmentResumes(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
+	f, err := datadir.Open(t.TempDir(), datadir.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
 	c := config.Config{Dir: f.Dir(), Init: true}
-	r := folder.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
+	r := datadir.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
 	one, keys, err := newTestEnroller(c, f).enroll(t.Context(), r)
 	if err != nil || !one.Founder || one.Cluster == "" {
 		t.Fatalf("%+v, %v", one, err)
@@ -213,7 +213,7 @@ func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
-func newTestEnroller(c config.Config, f *folder.Folder) enroller {
+func newTestEnroller(c config.Config, f *datadir.Folder) enroller {
 	return enroller{config: c, dir: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standbyNode)}
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdio"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 func TestShutdownTimesOutWhenGoroutineHangs(t *testing.T) {
@@ -43,7 +43,7 @@ func TestRemovedNodeHasDistinctExitStatus(t *testing.T) {
 }
 
 func TestRemovedNodeWritesMarkerFile(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
+	f, err := datadir.Open(t.TempDir(), datadir.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestRemovedNodeWritesMarkerFile(t *testing.T) {
 		if got := markDirIfRemoved(f, end); !errors.Is(got, end) {
 			t.Errorf("%v became %v", end, got)
 		}
-		_, err := os.Stat(f.Path(folder.RemovedFile))
+		_, err := os.Stat(f.Path(datadir.RemovedFile))
 		if marked := err == nil; marked != errors.Is(end, cluster.ErrRemoved) {
 			t.Errorf("after %v the mark exists: %v", end, marked)
 		}

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"moniker/cmd/moniker/backup/recovery"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdio"
-	"moniker/cmd/moniker/internal/config"
-	"moniker/cmd/moniker/internal/nodelog"
-	"moniker/cmd/moniker/internal/recovery"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/nodelog"
 	"moniker/transport"
 )
 
@@ -28,8 +28,8 @@ const (
 // checkNoExistingCluster listens on the peer address before the node bootstraps a cluster, and returns an error if an
 // existing cluster dials the address. It saves the failure in the data directory so that later starts fail too.
 // Otherwise a node in a restart loop would pass the check as soon as the other nodes happen to be down.
-func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *nodelog.Reporter) error {
-	reason, refused, err := f.Read(folder.InitRefusedFile)
+func checkNoExistingCluster(ctx context.Context, c config.Config, f *datadir.Folder, r datadir.Record, network *boundNetwork, out *nodelog.Reporter) error {
+	reason, refused, err := f.Read(datadir.InitRefusedFile)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 	switch {
 	case called:
 		reason := fmt.Sprintf("a node of cluster %s dialled %s from %s", caller.Cluster, config.PeerAddress(r), caller.Host)
-		if err := f.Write(folder.InitRefusedFile, []byte(reason)); err != nil {
+		if err := f.Write(datadir.InitRefusedFile, []byte(reason)); err != nil {
 			return err
 		}
 		return initRefusedError(f, r, reason)
@@ -57,14 +57,14 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *folder.Fold
 }
 
 // initRefusedError returns the error for a refused --init. Its exit status prevents systemd from restarting the node.
-func initRefusedError(f *folder.Folder, r folder.Record, reason string) error {
+func initRefusedError(f *datadir.Folder, r datadir.Record, reason string) error {
 	return cmdio.UsageError("--init does not create a second cluster: "+reason+".", fmt.Sprintf(
 		"If %s belongs to that cluster, its data directory is lost or not mounted. If it is lost, run on another node:\n"+
 			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
 			"Then start %[1]s with --join ADDR --token @FILE in place of --init.\n"+
 			"If the other nodes have no majority: moniker recover --help\n"+
 			"To create a new cluster anyway, stop those nodes and delete %s",
-		r.Name, cli.Path(f.Path(folder.InitRefusedFile))))
+		r.Name, cli.Path(f.Path(datadir.InitRefusedFile))))
 }
 
 // joinTargetCheck verifies that the --join addresses of an existing member belong to the member's own cluster. A

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -43,7 +43,7 @@ func serveUntilError(t *testing.T, c Config) error {
 
 func clusterID(t *testing.T, c Config) string {
 	t.Helper()
-	r, _, err := folder.ReadRecord(c.Dir)
+	r, _, err := datadir.ReadRecord(c.Dir)
 	if err != nil || r.Cluster == "" {
 		t.Fatalf("%s has no cluster: %v", c.Dir, err)
 	}
@@ -72,7 +72,7 @@ func TestWipedMemberRefusesToCreateSecondClusterDespiteInitFlag(t *testing.T) {
 	lost.InitWait = time.Minute
 	call := "a node of cluster " + clusterID(t, n2) + " dialled " + lost.Peer + " from 127.0.0.1."
 	cmdtest.WantError(t, serveUntilError(t, lost), cli.Usage, "--init does not create a second cluster: "+call)
-	if err := folder.CheckEmpty(lost.Dir); err != nil {
+	if err := datadir.CheckEmpty(lost.Dir); err != nil {
 		t.Errorf("restore cannot use the data directory: %v", err)
 	}
 

@@ -10,12 +10,12 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/monitor"
-	"moniker/cmd/moniker/internal/nodelog"
-	"moniker/cmd/moniker/metrics"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/monitor"
+	"moniker/cmd/moniker/node/monitor/metrics"
+	"moniker/cmd/moniker/node/nodelog"
 	"moniker/fsm"
 )
 
@@ -74,7 +74,7 @@ func (s *standbyNode) Awaits() string {
 
 // serveWhileEnrolling calls enroll and returns its error. Meanwhile it serves the admin socket and health probes, and
 // notifies systemd. It closes metricsListener, which may be nil.
-func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *folder.Folder, metricsListener net.Listener, enroll func() error) error {
+func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *datadir.Folder, metricsListener net.Listener, enroll func() error) error {
 	local, err := socket.Listen(f)
 	if err != nil {
 		return err

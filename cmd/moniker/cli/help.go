@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"moniker/sshfront/flaghelp"
+	"moniker/sshfront/text/flaghelp"
 )
 
 const (

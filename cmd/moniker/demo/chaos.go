@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"moniker/sshfront/render"
+	"moniker/sshfront/text/render"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"moniker/sshfront/amount"
+	"moniker/sshfront/text/amount"
 )
 
 // invocation is a parsed command line.

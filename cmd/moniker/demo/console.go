@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"moniker/sshfront/line"
+	"moniker/sshfront/terminal/line"
 )
 
 const (

@@ -16,10 +16,10 @@ import (
 
 	"github.com/creack/pty"
 
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/demo"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -194,7 +194,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 		t.Errorf("exit %d", exit)
 	}
 	for _, n := range []string{"n1", "n2", "n3"} {
-		if pid, ok := folder.PID(filepath.Join(dir, n)); ok {
+		if pid, ok := datadir.PID(filepath.Join(dir, n)); ok {
 			t.Errorf("%s (pid %d) has not ended as it should", n, pid)
 		}
 	}
@@ -276,7 +276,7 @@ func checkTerminalRestored(t *testing.T, term string, end func(*ptyProcess, int)
 	s := startInPTY(t, "demo", term, "sh", "-c", script, "sh", os.Args[0], dir, strconv.Itoa(ports.Free(t)))
 	was := strings.TrimSpace(strings.TrimPrefix(s.expect(`was \S+\s`), "was "))
 	s.expect(`n1 leader, n2> `)
-	pid, ok := folder.PID(dir)
+	pid, ok := datadir.PID(dir)
 	if !ok {
 		t.Fatal("the demo has no pid")
 	}

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 const (
@@ -95,7 +95,7 @@ func (c *controller) checkRunning(i int) bool {
 	case running:
 		return true
 	case s.startedExternally:
-		if pid, ok := folder.PID(c.path(c.nodeName(i))); ok {
+		if pid, ok := datadir.PID(c.path(c.nodeName(i))); ok {
 			c.printf("another process started %s. To kill it: kill -9 %d\n", c.nodeName(i), pid)
 		} else {
 			c.printf("another process started %s, and only that can stop it.\n", c.nodeName(i))

@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 const (
@@ -70,7 +70,7 @@ func Run(ctx context.Context, c Config) error {
 	}
 	ctx, stop := cancelOnGoRunExit(ctx)
 	defer stop()
-	f, err := folder.Open(c.Dir, folder.Demo)
+	f, err := datadir.Open(c.Dir, datadir.Demo)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func Run(ctx context.Context, c Config) error {
 // demo is a running demo.
 type demo struct {
 	Config
-	dataDir   *folder.Folder
+	dataDir   *datadir.Folder
 	plan      plan
 	nodes     []*process // indexed like plan.Nodes; an element is nil until its node is started
 	startedAt time.Time

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -50,7 +50,7 @@ func TestNodesExitWhenDemoIsKilled(t *testing.T) {
 			dir := t.TempDir()
 			cmd, out := startDemoProcess(t, dir, ports.Free(t))
 			out.Await(t, "Check  SHA256:")
-			pid, ok := folder.PID(filepath.Join(dir, "n2"))
+			pid, ok := datadir.PID(filepath.Join(dir, "n2"))
 			if group, err := syscall.Getpgid(pid); !ok || err != nil || group != pid {
 				t.Errorf("n2 (pid %d) is in the process group %d, %v", pid, group, err)
 			}
@@ -74,7 +74,7 @@ func TestKilledNodesAreNotRestarted(t *testing.T) {
 		t.Error("the join token is left behind")
 	}
 	for _, n := range []string{"n1", "n2"} {
-		pid, _ := folder.PID(filepath.Join(dir, n))
+		pid, _ := datadir.PID(filepath.Join(dir, n))
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +138,7 @@ func TestStartupFailuresAreReported(t *testing.T) {
 	checkCLIError(t, err, fmt.Sprintf("127.0.0.1:%d is in use by another program.", port), "")
 	l.Close()
 
-	busy, err := folder.Open(dir, folder.Demo)
+	busy, err := datadir.Open(dir, datadir.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 // roleVariable is the environment variable that selects what the test binary runs when a test starts it as a child
@@ -38,17 +38,17 @@ func runFakeNode(args []string) error {
 		return cli.Failf("Look there.", "the store is gone.")
 	}
 	if _, err := os.Stat(filepath.Join(flags["--dir"], "leave")); err == nil {
-		if err := os.WriteFile(filepath.Join(flags["--dir"], folder.RemovedFile), nil, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(flags["--dir"], datadir.RemovedFile), nil, 0o600); err != nil {
 			return err
 		}
 		return cli.Failf("", "it was removed.")
 	}
-	f, err := folder.Open(flags["--dir"], folder.Node)
+	f, err := datadir.Open(flags["--dir"], datadir.Node)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	r := folder.Record{Name: flags["--name"], SSH: flags["--ssh"], Peer: flags["--peer"], Initialised: true}
+	r := datadir.Record{Name: flags["--name"], SSH: flags["--ssh"], Peer: flags["--peer"], Initialised: true}
 	if token, ok := strings.CutPrefix(flags["--token"], "@"); ok {
 		if data, err := os.ReadFile(token); err != nil || string(data) != "the token\n" {
 			return cli.Failf("", "the token is %q, %v.", data, err)
@@ -57,10 +57,10 @@ func runFakeNode(args []string) error {
 	if err := f.SetRecord(r); err != nil {
 		return err
 	}
-	if _, ok, _ := f.Read(folder.HostKeyFile); !ok {
+	if _, ok, _ := f.Read(datadir.HostKeyFile); !ok {
 		_, private, _ := ed25519.GenerateKey(rand.Reader)
 		block, _ := ssh.MarshalPrivateKey(private, "")
-		if err := f.Write(folder.HostKeyFile, pem.EncodeToMemory(block)); err != nil {
+		if err := f.Write(datadir.HostKeyFile, pem.EncodeToMemory(block)); err != nil {
 			return err
 		}
 	}
@@ -112,7 +112,7 @@ func runChildDemo(dir, port string) error {
 
 // isDirUnlocked reports whether no process holds the lock on the data directory.
 func isDirUnlocked(dir string) bool {
-	f, err := folder.Open(dir, folder.Node)
+	f, err := datadir.Open(dir, datadir.Node)
 	if err != nil {
 		return false
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/admin/socket"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/admin"
-	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/support/cmdtest"
 )
 
 func TestDemoOpensItselfUnlessUserHasChosen(t *testing.T) {

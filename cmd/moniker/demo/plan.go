@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 const (
-	planFile     = folder.DemoFile
+	planFile     = datadir.DemoFile
 	defaultNodes = 3
 	defaultPort  = 2201
 	peerOffset   = 5000 // puts the default peer ports near 7201, below the ephemeral port range
@@ -52,18 +52,18 @@ func (p plan) names() []string {
 
 // makePlan loads or creates the plan in the data directory, applies c to it, checks that every port is free and saves
 // the plan.
-func makePlan(c Config, f *folder.Folder) (plan, error) {
+func makePlan(c Config, f *datadir.Folder) (plan, error) {
 	var p plan
 	data, ok, err := f.Read(planFile)
 	if err != nil {
 		return p, err
 	}
 	if ok {
-		if err := folder.Strict(data, &p); err != nil {
-			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
+		if err := datadir.Strict(data, &p); err != nil {
+			return p, datadir.DamagedDemo(f.Path(planFile), err.Error())
 		}
 		if err := p.validate(); err != nil {
-			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
+			return p, datadir.DamagedDemo(f.Path(planFile), err.Error())
 		}
 	} else {
 		if err := checkNoConflictingFiles(f); err != nil {
@@ -88,7 +88,7 @@ func makePlan(c Config, f *folder.Folder) (plan, error) {
 }
 
 // members returns the nodes that were not removed. Removed nodes need no ports.
-func (p plan) members(f *folder.Folder) []nodeSpec {
+func (p plan) members(f *datadir.Folder) []nodeSpec {
 	return slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodeSpec) bool { return hasRemovedMarker(f.Path(n.Name)) })
 }
 
@@ -120,8 +120,8 @@ func (p plan) suggestSSHPort() int {
 // checkNoConflictingFiles returns an error if a directory that has no demo.json contains files that a demo would
 // overwrite. Such files cannot be left over from an earlier demo, because a demo writes demo.json before its other
 // files.
-func checkNoConflictingFiles(f *folder.Folder) error {
-	for _, name := range []string{configFile, hostsFile, keysDir, folder.RecordFile} {
+func checkNoConflictingFiles(f *datadir.Folder) error {
+	for _, name := range []string{configFile, hostsFile, keysDir, datadir.RecordFile} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
 			return cli.Failf("Nothing was changed. Use another directory: --dir OTHER",
 				"%s exists and was not created by a demo.", cli.Path(f.Path(name)))
@@ -146,7 +146,7 @@ func (p plan) validate() error {
 // assignNodesAndPorts extends the plan to the number of nodes that c requests and assigns their ports. A node whose
 // peer port is no longer free gets a new port. If nodes know only outdated ports for each other, they reconnect
 // through the --join flag (see demo.launch).
-func (p *plan) assignNodesAndPorts(c Config, f *folder.Folder) error {
+func (p *plan) assignNodesAndPorts(c Config, f *datadir.Folder) error {
 	want := c.Nodes
 	if want == 0 {
 		want = max(len(p.Nodes), defaultNodes)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
@@ -16,7 +16,7 @@ import (
 // makePlanInDir opens dir as a demo's data directory and calls makePlan on it.
 func makePlanInDir(t *testing.T, dir string, c Config) (plan, error) {
 	t.Helper()
-	f, err := folder.Open(dir, folder.Demo)
+	f, err := datadir.Open(dir, datadir.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}

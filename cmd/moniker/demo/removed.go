@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 func nodeRemovedMessage(name string) string {
@@ -25,7 +25,7 @@ func newRemovedNodePlaceholder(name string) *process {
 // hasRemovedMarker reports whether the node with data directory dir exited because it was removed from the cluster.
 // Removal is permanent, but a new node with an empty data directory may reuse the name.
 func hasRemovedMarker(dir string) bool {
-	_, err := os.Lstat(filepath.Join(dir, folder.RemovedFile))
+	_, err := os.Lstat(filepath.Join(dir, datadir.RemovedFile))
 	return err == nil
 }
 

@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/admin"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/admin/socket"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 // The fake node answers reads immediately, but fails status requests until it has served a read.
 func TestFailoverTimeIsMeasuredWithReads(t *testing.T) {
 	d := &demo{Config: Config{Dir: t.TempDir()}, plan: plan{Nodes: []nodeSpec{{Name: "n1"}}}, nodes: []*process{{}}}
-	f, err := folder.Open(filepath.Join(d.Dir, "n1"), folder.Node)
+	f, err := datadir.Open(filepath.Join(d.Dir, "n1"), datadir.Node)
 	if err != nil {
 		t.Fatal(err)
 	}

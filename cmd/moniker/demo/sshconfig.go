@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 const (
@@ -39,7 +39,7 @@ func (d *demo) ensureDemoKeys() error {
 		}
 		if ok {
 			if _, err := ssh.ParsePrivateKey(data); err != nil {
-				return folder.DamagedDemo(d.path(private), "it is not an SSH key")
+				return datadir.DamagedDemo(d.path(private), "it is not an SSH key")
 			}
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/rig"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestOpenSSHAcceptsGeneratedConfig(t *testing.T) {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	dir := filepath.Join(t.TempDir(), "my 100% demo")
-	f, err := folder.Open(dir, folder.Demo)
+	f, err := datadir.Open(dir, datadir.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestOpenSSHAcceptsGeneratedConfig(t *testing.T) {
 }
 
 func TestDemoKeysAreGeneratedOnce(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Demo)
+	f, err := datadir.Open(t.TempDir(), datadir.Demo)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/node/datadir"
 )
 
 const (
@@ -33,7 +33,7 @@ func (d *demo) start(ctx context.Context) (string, error) {
 			d.nodes[i] = newRemovedNodePlaceholder(n.Name)
 			continue
 		}
-		r, _, err := folder.ReadRecord(d.path(n.Name))
+		r, _, err := datadir.ReadRecord(d.path(n.Name))
 		if err != nil {
 			return "", err
 		}
@@ -136,7 +136,7 @@ func (d *demo) launch(i int, extraArgs []string, linkCommand string) (*process, 
 		}
 		extraArgs = []string{"--join", other.peerAddr()} // the peer's port may have changed since this node last ran
 	}
-	p, err := startProcess(n.Name, d.Program, append(args, extraArgs...), d.env, d.path(n.Name, stderrFile), d.path(n.Name, folder.LogFile), linkCommand)
+	p, err := startProcess(n.Name, d.Program, append(args, extraArgs...), d.env, d.path(n.Name, stderrFile), d.path(n.Name, datadir.LogFile), linkCommand)
 	if err != nil {
 		return nil, cli.Failf("", "cannot start %s.", n.Name)
 	}
@@ -195,12 +195,12 @@ func (d *demo) startError(ctx context.Context, watched []*process, timeoutMsg st
 		}
 		head, hint, _ := strings.Cut(last, "\n")
 		if hint == "" {
-			hint = "Its log: " + cli.Path(d.path(p.name, folder.LogFile))
+			hint = "Its log: " + cli.Path(d.path(p.name, datadir.LogFile))
 		}
 		return cli.Failf(strings.TrimSpace(hint), "%s ended while it was starting: %s", p.name, head)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", folder.LogFile)), "timed out: %s.", timeoutMsg)
+		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", datadir.LogFile)), "timed out: %s.", timeoutMsg)
 	}
 	return ctx.Err()
 }

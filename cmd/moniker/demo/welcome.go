@@ -10,8 +10,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/sshfront/render"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront/text/render"
 )
 
 // welcomeScreen holds the information that the demo prints once the cluster is ready.
@@ -89,14 +89,14 @@ func (d *demo) countNicksAndMessages(ctx context.Context, viaNode int) (names, m
 }
 
 func (d *demo) hostKey(node int) (ssh.PublicKey, error) {
-	path := d.path(d.plan.Nodes[node].Name, folder.HostKeyFile)
+	path := d.path(d.plan.Nodes[node].Name, datadir.HostKeyFile)
 	data, err := readKeyFile(path)
 	if err != nil {
 		return nil, cli.Failf("", "cannot read %s.", cli.Path(path))
 	}
 	signer, err := ssh.ParsePrivateKey(data)
 	if err != nil {
-		return nil, folder.DamagedDemo(path, "it is not an SSH key")
+		return nil, datadir.DamagedDemo(path, "it is not an SSH key")
 	}
 	return signer.PublicKey(), nil
 }

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fake"
+	"moniker/test/support/testkey"
 )
 
 const farRoundTrip = 150 * time.Millisecond

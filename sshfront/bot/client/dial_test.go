@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/testkey"
+	"moniker/test/support/fake"
+	"moniker/test/support/testkey"
 )
 
 // sshNode is an in-memory SSH server.

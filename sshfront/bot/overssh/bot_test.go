@@ -12,11 +12,11 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 func TestBotExchangesMessagesAndJoinsRooms(t *testing.T) {

@@ -3,9 +3,9 @@ package overssh
 import (
 	"testing"
 
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 )
 
 func TestFullDiskRefusesNewMessagesButAcknowledgesRetries(t *testing.T) {

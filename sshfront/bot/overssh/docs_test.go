@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 )
 
 // docCodeBlocks returns the code blocks in docs/bots.md that use the given language. It fails the test unless the

@@ -19,14 +19,14 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/setting"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/session"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
+	"moniker/test/support/testkey"
 )
 
 // openSSHArgs returns the OpenSSH arguments for connecting to a server with the given user's key.

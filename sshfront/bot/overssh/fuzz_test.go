@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"moniker/sshfront/bot"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
 )
 

@@ -6,10 +6,10 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/testkey"
+	"moniker/sshfront/chat"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 func TestSuggestedCoOperatorIsLongestStandingHumanMember(t *testing.T) {
@@ -52,7 +52,7 @@ func TestGuestIsNotSuggestedAsCoOperator(t *testing.T) {
 	guest.WaitForText("#ops gus")
 	h.LogInToOps("bob")
 	w.N1.View(func(st *fsm.State) {
-		if heir := ops.SuggestSecondOperator(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
+		if heir := chat.SuggestSecondOperator(st, "#ops", testkey.ID("alice")); heir != testkey.ID("bob") {
 			t.Errorf("the heir is %q, want bob", heir)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/fakecluster"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
 )
 
 // roundTrip sends a request and returns the response line.

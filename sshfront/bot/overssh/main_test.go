@@ -3,7 +3,7 @@ package overssh
 import (
 	"testing"
 
-	"moniker/sshfront/internal/fakecluster"
+	"moniker/test/support/fakecluster"
 )
 
 func TestMain(m *testing.M) { fakecluster.Main(m) }

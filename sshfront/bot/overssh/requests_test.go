@@ -16,12 +16,12 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/fake"
-	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/internal/testkey"
-	"moniker/sshfront/keycode"
-	"moniker/sshfront/record"
+	"moniker/sshfront/chat/keycode"
+	"moniker/sshfront/chat/record"
+	"moniker/test/support/fake"
+	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 func TestHelloDescribesTheSession(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/internal/fronttest"
+	"moniker/test/support/fronttest"
 )
 
 func TestStrictSchemaRejectsUndeclaredProperties(t *testing.T) {

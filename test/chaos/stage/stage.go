@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/admin/socket"
+	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/chaos/record"
 )
 
@@ -227,7 +227,7 @@ func (s *Stage) bootstrap(ctx context.Context) error {
 }
 
 func (s *Stage) readHostKey() error {
-	data, err := os.ReadFile(filepath.Join(s.nodes[0].dir, folder.HostKeyFile))
+	data, err := os.ReadFile(filepath.Join(s.nodes[0].dir, datadir.HostKeyFile))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/admin/socket"
 	"moniker/test/chaos/record"
 	"moniker/test/support/rig"
 )

@@ -1,6 +1,6 @@
 // Package memlog is the core of the fake cluster. It drives a real state machine and an in-memory archive from a log
 // without Raft. It imports no layer above fsm, so the tests of all those layers can use it. Package
-// sshfront/internal/fakecluster adds nodes, seats and a lagging replica.
+// test/support/fakecluster adds nodes, seats and a lagging replica.
 package memlog
 
 import (

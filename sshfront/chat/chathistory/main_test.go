@@ -1,0 +1,9 @@
+package chathistory_test
+
+import (
+	"testing"
+
+	"moniker/test/support/fakecluster"
+)
+
+func TestMain(m *testing.M) { fakecluster.Main(m) }

@@ -1,0 +1,269 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/room"
+	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/chat/mention"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/nick"
+	"moniker/sshfront/text/render"
+)
+
+// These constants limit the notes that warn an author that a mentioned user will not see the message now. The history
+// determines whether the author has already been warned, so every node and interface decides alike. Notes never
+// depend on the mentioned user's ignore list or notification settings.
+
+const (
+	maxNotes           = 3             // maximum number of notes shown after one message
+	maxNotedUsers      = 10            // maximum number of mentioned users per message for whom the history is searched
+	maxAddressed       = 64            // maximum number of words per message that are looked up as nicknames
+	maxSearchCost      = 1 << 19       // limit on message length times the number of members to search for
+	noteLookback       = 200           // number of recent messages that are searched for an earlier mention
+	noteRepeatInterval = id.Hour       // a note is repeated after this long without a mention
+	longAbsence        = 168 * id.Hour // a mention of a member who has no nickname and has been gone this long causes a note only if it is explicit
+)
+
+// mentionCandidate is a user whom a message may mention.
+type mentionCandidate struct {
+	User
+	addressed bool // explicitly addressed with "bob:", "@bob" or a reply
+}
+
+// absentMentionNotes returns a note for each absent user who is mentioned in room message m. For a new message, m.ID
+// is zero. For an edit, the before parameter is the previous version, and users who were already mentioned in that
+// version get no note.
+func (a Actor) absentMentionNotes(m, before history.Message) string {
+	var notes []string
+	var noted []User
+	present := a.memberNickMatcher()
+	var search render.MentionSearch // shared by all candidates, so that one work limit covers them all
+	for _, r := range a.mentionCandidates(m) {
+		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
+		mentionsUser := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
+		search.Name, search.Rivals = r.Name, mention.OtherUsers{View: a.View, Except: r.ID}
+		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !mentionsUser(&m) || mentionsUser(&before) {
+			continue
+		}
+		note, recent := "", []history.Message(nil)
+		a.View(func(st *fsm.State) { note, recent = a.absenceNote(st, a.Place, r) })
+		if note == "" {
+			continue
+		}
+		if !a.hasEarlierMention(recent, m.ID, mentionsUser) {
+			notes = append(notes, note)
+		}
+		noted = append(noted, r.User)
+		if len(noted) == maxNotedUsers {
+			break
+		}
+	}
+	if len(notes) > maxNotes {
+		notes = append(notes[:maxNotes], a.Lang.Text("More of the users whom you mention are offline or not in this room. /names "+
+			"shows who is connected."))
+	}
+	return strings.Join(notes, "\n")
+}
+
+// memberNickMatcher returns a function that reports whether a nickname belongs to a member of the actor's room.
+func (a Actor) memberNickMatcher() func(name string) bool {
+	return func(name string) bool {
+		return fsm.Query(a.View, func(st *fsm.State) bool { return mention.IsMemberNick(st, a.Place, name) })
+	}
+}
+
+// mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
+// each of their nicknames that occurs in the text. It omits the members if there are too many.
+func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
+	addressed := addressedNames(m.Text, maxAddressed)
+	text := render.Fold(m.Text) // outside the lock
+	inText := func(name string) bool { return strings.Contains(text, render.Fold(name)) }
+	a.View(func(st *fsm.State) {
+		if p, known := st.People().Get(m.Answers); known {
+			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
+		}
+		for _, n := range addressed {
+			if has, found := lookup.OwnerWithoutLegacyLookAlikes(st, n); found {
+				all = append(all, mentionCandidate{User{has.Owner, has.Display}, true})
+			} else if was, ok := lastOwner(st, n.Key); ok && hasLeftUnderNick(st, was) {
+				if shares, _ := a.sharedRoom(st, was.ID); shares {
+					all = append(all, mentionCandidate{was, true})
+				}
+			}
+		}
+		if n := st.Rooms().Size(a.Place); n > MembersPerLock || n*len(m.Text) > maxSearchCost {
+			return
+		}
+		for _, who := range st.Rooms().Crowd(a.Place) {
+			keys := st.Lease().Owned(who)
+			for _, key := range keys {
+				if inText(key) {
+					all = append(all, mentionCandidate{User: User{who, st.Lease().Row(key).Display}})
+				}
+			}
+			if len(keys) > 0 {
+				continue
+			}
+			if p, _ := st.People().Get(who); inText(p.Nick) {
+				all = append(all, mentionCandidate{User: User{who, p.Nick}})
+			}
+		}
+	})
+	return all
+}
+
+// addressedNames returns the possible nicknames in a leading "alice, bob:" prefix and after each @ in the text. It
+// tries at most limit spellings.
+func addressedNames(text string, limit int) (all []lease.Nick) {
+	tried := 0
+	try := func(word string) {
+		tried++
+		if tried > limit {
+			return
+		}
+		if n, err := nick.Parse(word); err == nil {
+			all = append(all, lease.Nick(n))
+		}
+	}
+	if end := strings.IndexAny(text, ":：\n"); end > 0 && text[end] != '\n' {
+		for word := range strings.FieldsFuncSeq(text[:end], func(r rune) bool { return strings.ContainsRune(",，、", r) }) {
+			try(strings.TrimSpace(word))
+		}
+	}
+	for _, rest := range strings.Split(strings.ReplaceAll(text, "＠", "@"), "@")[1:] {
+		last := ' '
+		for i, r := range rest[:min(len(rest), nick.MaxBytes)] + " " {
+			inName := unicode.In(r, unicode.L, unicode.N, unicode.M)
+			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some writing systems do not separate words with spaces
+				try(rest[:i])
+			}
+			last = r
+			if !inName && !strings.ContainsRune("-_.", r) {
+				break
+			}
+		}
+	}
+	return all
+}
+
+// absenceNote explains why a user will not see a message in a place now. The note is "" if the user will see the
+// message. It also returns the messages posted in that place while the user was absent, going back at most
+// noteRepeatInterval.
+func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (note string, recent []history.Message) {
+	recent = st.History().Last(place, noteLookback)
+	since := func(is func(history.Message) bool) []history.Message {
+		if i := slices.IndexFunc(recent, func(m history.Message) bool { return is(m) && id.Duration(st.Clock()-m.Wall) < noteRepeatInterval }); i >= 0 {
+			return recent[i:]
+		}
+		return nil
+	}
+	p, _ := st.People().Get(r.ID)
+	_, _, private := room.Partners(place)
+	if !private && !st.Rooms().In(place, r.ID) {
+		return a.outsiderNote(st, place, r.User), nil // always warn, because nothing alerts the user
+	}
+	if len(st.Lease().Owned(r.ID)) == 0 {
+		n, _ := nick.Parse(r.Name)
+		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
+			return "", nil
+		}
+	}
+	if lookup.IsLockedOut(st, r.ID) {
+		if r.addressed {
+			recent = nil // always warn, because the user never gets the message
+		}
+		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
+	}
+	if !lookup.Connected(st, r.ID) {
+		return a.Lang.Text("%s disconnected at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+	}
+	if away, is := a.VisibleAbsence(st, r.ID); is {
+		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
+			away.Text = ""
+		}
+		return a.Lang.Text("%s is %s", r.Name, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
+	}
+	return "", nil
+}
+
+// outsiderNote says whether a user who is not in a room can still see a message there. A first entry lists the recent
+// mentions.
+func (a Actor) outsiderNote(st *fsm.State, place string, u User) string {
+	switch r, _ := st.Rooms().Room(place); {
+	case r.Keeps == room.KeepsNothing:
+		return a.Lang.Text("%s is not in %s and will not see this.", u.Name, place)
+	case readerStatus(st, place, u.ID) == record.ReaderInvited:
+		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Name, place)
+	case r.Private:
+		return a.Lang.Text("%s is not in %s and will not see this unless they are invited.", u.Name, place)
+	}
+	return a.Lang.Text("%s is not in %s and will not see this unless they join.", u.Name, place)
+}
+
+// hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. The message
+// that was just edited or posted does not count as an earlier mention. If edited is zero, that message is taken to be
+// the actor's latest mention.
+func (a Actor) hasEarlierMention(recent []history.Message, edited id.Event, mentionsUser func(*history.Message) bool) bool {
+	skipsLast := edited.IsZero()
+	for i := len(recent) - 1; i >= 0; i-- {
+		if m := &recent[i]; m.From == a.Who && m.ID != edited && mentionsUser(m) {
+			if !skipsLast {
+				return true
+			}
+			skipsLast = false
+		}
+	}
+	return false
+}
+
+// directMessageNote returns the note to show after the actor has sent a direct message. If the recipient is on the
+// actor's ignore list, a warning about the ignore list follows every message.
+func (a Actor) directMessageNote(to lease.Status) string {
+	note, recent := "", []history.Message(nil)
+	place := room.Conversation(a.Who, to.Owner)
+	a.View(func(st *fsm.State) {
+		note, recent = a.absenceNote(st, place, mentionCandidate{User{to.Owner, to.Display}, true})
+		if !lookup.Connected(st, to.Owner) && !lookup.IsLockedOut(st, to.Owner) {
+			note = a.Lang.Text("%s is offline and will see this at the next login.", to.Display)
+		}
+	})
+	if a.hasEarlierMention(recent, id.Event{}, func(*history.Message) bool { return true }) {
+		note = ""
+	}
+	return cmp.Or(a.IgnoredRecipientNote(to.Owner, to.Display), note)
+}
+
+// IgnoredRecipientNote returns a warning that the actor ignores the recipient of a direct message and will not see a
+// reply. It returns "" if the recipient is not ignored.
+func (a Actor) IgnoredRecipientNote(who id.Identity, name string) (text string) {
+	a.View(func(st *fsm.State) {
+		if st.Profiles().Of(a.Who).Ignoring(who) {
+			text = a.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
+		}
+	})
+	return text
+}
+
+// NoAccessNote returns a warning that the allowlist locks a user out, or "" if the user has access.
+func (a Actor) NoAccessNote(who User) (note string) {
+	a.View(func(st *fsm.State) {
+		if lookup.IsLockedOut(st, who.ID) {
+			p, _ := st.People().Get(who.ID)
+			note = a.noAccessText(cmp.Or(who.Name, p.Nick))
+		}
+	})
+	return note
+}
+
+func (a Actor) noAccessText(name string) string {
+	return a.Lang.Text("%s has no access to this server and will not see this, unless an operator lets them in.", name)
+}

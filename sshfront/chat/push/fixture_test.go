@@ -1,0 +1,159 @@
+package push_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront"
+	"moniker/sshfront/terminal/session"
+	"moniker/test/support/fake"
+	"moniker/test/support/fakecluster"
+	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
+)
+
+func TestMain(m *testing.M) { fakecluster.Main(m) }
+
+const token = "tk_secret"
+
+// request records one HTTP request to the stand-in for ntfy.
+type request struct {
+	*http.Request
+	at     time.Duration     // since the start of the test
+	fields map[string]string // numbers are formatted
+}
+
+// fixture has a leader that pushes to a stand-in for ntfy. alice is offline, and has "push text".
+type fixture struct {
+	*fronttest.Fixture
+	server *fronttest.Server
+	log    fake.Tape
+	began  time.Time
+
+	mu       sync.Mutex
+	health   session.Health
+	handler  func(http.ResponseWriter, request)
+	requests []request
+}
+
+func withFixture(t *testing.T, test func(*fixture)) {
+	fronttest.WithFixture(t, func(base *fronttest.Fixture) {
+		f := &fixture{Fixture: base, began: time.Now()}
+		f.setHealth("n1", session.Serving)
+		f.server = fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) {
+			c.PushURL, c.PushToken, c.PushTransport = "https://ntfy.example.org", token, f
+			c.Logger = hclog.New(&hclog.LoggerOptions{Output: &f.log, Level: hclog.Trace})
+			c.Health = func() session.Health {
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				return f.health
+			}
+		})
+		f.subscribe("alice", "text")
+		f.WaitIdle()
+		test(f)
+		if log := f.log.String(); strings.Contains(log, token) || strings.Contains(log, "topic-of-") {
+			f.Errorf("the log has a secret:\n%s", log)
+		}
+	})
+}
+
+func (f *fixture) subscribe(name, value string) {
+	f.ApplyAdmin(fsm.ReserveName{Nick: fake.Name(name), Owner: testkey.ID(name)})
+	f.ApplyAsUser(name, fsm.SetPush{Value: value, Topic: "topic-of-" + name})
+}
+
+func (f *fixture) setHealth(leader string, s session.Standing) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.health = session.Health{Leader: leader, Standing: s}
+}
+
+// answerWith sets how ntfy answers. A push is accepted if the handler is nil or sends nothing.
+func (f *fixture) answerWith(handler func(http.ResponseWriter, request)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.handler = handler
+}
+
+func hang(_ http.ResponseWriter, r request) { <-r.Context().Done() }
+
+// refuseWith answers with a web page that quotes the secrets of the request.
+func refuseWith(status int) func(http.ResponseWriter, request) {
+	return func(w http.ResponseWriter, r request) {
+		w.Header().Set("Location", "https://elsewhere.example.org/")
+		w.WriteHeader(status)
+		io.WriteString(w, "<p>"+r.fields["topic"]+r.Header.Get("Authorization"))
+	}
+}
+
+func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
+	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
+	var fields map[string]any
+	if err := json.NewDecoder(raw.Body).Decode(&fields); err != nil {
+		f.Error(err)
+	}
+	for name, value := range fields {
+		r.fields[name] = fmt.Sprint(value)
+	}
+	f.mu.Lock()
+	f.requests = append(f.requests, r)
+	handler := f.handler
+	f.mu.Unlock()
+	w := httptest.NewRecorder()
+	if handler != nil {
+		handler(w, r)
+	}
+	if err := raw.Context().Err(); err != nil {
+		return nil, err
+	}
+	if w.Code == http.StatusOK && w.Body.Len() == 0 && !w.Flushed {
+		w.WriteString(`{"id":"sPs71M8A2T"}`)
+	}
+	return w.Result(), nil
+}
+
+// requestsWithin waits, and returns the requests since its last call.
+func (f *fixture) requestsWithin(d time.Duration) []request {
+	f.Wait(d)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := f.requests
+	f.requests = nil
+	return all
+}
+
+func (f *fixture) expectWithin(d time.Duration, want ...string) {
+	f.Helper()
+	var got []string
+	for _, r := range f.requestsWithin(d) {
+		got = append(got, r.fields["message"])
+	}
+	f.AssertEqual("pushes", fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
+}
+
+// intervals formats the times between requests.
+func intervals(all []request) string {
+	var gaps []time.Duration
+	for i := 1; i < len(all); i++ {
+		gaps = append(gaps, all[i].at-all[i-1].at)
+	}
+	return fmt.Sprint(gaps)
+}
+
+// markRead advances alice's read position.
+func (f *fixture) markRead(place string, at id.Event) {
+	s, _ := f.Attach("alice")
+	f.ApplyAdmin(fsm.Detach{Session: s, Reads: []fsm.Position{{Session: s.Number, Place: place, At: at}}})
+}

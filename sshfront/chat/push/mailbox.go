@@ -1,0 +1,174 @@
+package push
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat/chathistory"
+)
+
+const (
+	unreadDelay = 30 * time.Second
+	minDelay    = 5 * time.Second // lets read positions that an election has held up reach the new leader
+	maxAge      = 15 * time.Minute
+
+	minInterval = time.Minute
+	maxInterval = 8 * time.Minute
+
+	maxEntries = 100 // for one user and place
+)
+
+// entry is a message that waits for a push. It holds no text, because the message may be edited or deleted.
+type entry struct {
+	id           id.Event
+	author       id.Identity
+	due, expires time.Time
+}
+
+// newEntry returns the entry for a message of the given age.
+func newEntry(m *history.Message, age time.Duration, now time.Time) entry {
+	e := entry{id: m.ID, author: m.From, due: now, expires: now.Add(maxAge - age)}
+	if !m.Call {
+		e.due = now.Add(max(unreadDelay-age, minDelay))
+	}
+	return e
+}
+
+// mailboxKey names one of a user's two mailboxes. Calls have their own, so that other pushes never delay them.
+type mailboxKey struct {
+	who      id.Identity
+	forCalls bool
+}
+
+// mailbox holds the messages that wait for a push to one user.
+type mailbox struct {
+	mailboxKey
+	waiting map[string][]entry     // by place, oldest first
+	pushed  map[id.Event]time.Time // when recent messages were pushed, so that an edit repeats no push
+
+	attempted time.Time           // the last attempt to push
+	mayRetry  bool                // the next attempt waits only for the limiter
+	succeeded time.Time           // the last attempt that the server accepted
+	interval  time.Duration       // the time from the last push to the next, if the user reads nothing
+	positions map[string]id.Event // the user's read positions at the last push
+}
+
+func newMailbox(key mailboxKey) *mailbox {
+	return &mailbox{mailboxKey: key, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}}
+}
+
+// add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
+// which stay unread longest. It drops one from the middle, and prefers one by the author who is filling the place.
+func (b *mailbox) add(place string, e entry) {
+	all := b.waiting[place]
+	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
+	if known || !b.pushed[e.id].IsZero() {
+		return
+	}
+	all = slices.Insert(all, i, e)
+	if len(all) > maxEntries {
+		drop := maxEntries / 2
+		drop += max(0, slices.IndexFunc(all[drop:maxEntries], func(other entry) bool { return other.author == e.author }))
+		all = slices.Delete(all, drop, drop+1)
+	}
+	b.waiting[place] = all
+}
+
+// prune removes the messages that were read or have expired, and returns how many have expired.
+func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
+	for place, all := range b.waiting {
+		read := readPosition(st, b.who, place)
+		for len(all) > 0 && !all[0].id.After(read) {
+			all = all[1:]
+		}
+		for len(all) > 0 && now.After(all[0].expires) {
+			all = all[1:]
+			expired++
+		}
+		b.waiting[place] = all
+		if len(all) == 0 {
+			delete(b.waiting, place)
+		}
+	}
+	return expired
+}
+
+// isDue reports whether a message is due and the user may get another push.
+func (b *mailbox) isDue(st *fsm.State, now time.Time) bool {
+	if now.Sub(b.attempted) < minInterval && !b.mayRetry {
+		return false
+	}
+	for _, all := range b.waiting {
+		if slices.ContainsFunc(all, func(e entry) bool { return !now.Before(e.due) }) {
+			return now.Sub(b.succeeded) >= b.interval || b.hasReadSincePush(st)
+		}
+	}
+	return false
+}
+
+// hasReadSincePush reports whether a read position has changed since the last push, or the user has read the first
+// message of a new place. Leaving a room counts, because it deletes the position.
+func (b *mailbox) hasReadSincePush(st *fsm.State) bool {
+	for place, at := range b.positions {
+		if readPosition(st, b.who, place) != at {
+			return true
+		}
+	}
+	return slices.ContainsFunc(st.Rooms().Reads(b.who), func(place string) bool {
+		if _, known := b.positions[place]; known {
+			return false
+		}
+		messages := st.History().After(place, id.Event{})
+		return len(messages) > 0 && !messages[0].ID.After(readPosition(st, b.who, place))
+	})
+}
+
+// isUnused reports whether the mailbox can be forgotten. The user's next push then starts with the shortest interval.
+func (b *mailbox) isUnused(now time.Time) bool {
+	return len(b.waiting) == 0 && now.Sub(b.attempted) > maxAge
+}
+
+// due returns the messages that have stayed unread long enough.
+func (b *mailbox) due(now time.Time) (refs []chathistory.Ref) {
+	for place, all := range b.waiting {
+		for _, e := range all {
+			if !now.Before(e.due) {
+				refs = append(refs, chathistory.Ref{Place: place, ID: e.id})
+			}
+		}
+	}
+	return refs
+}
+
+func (b *mailbox) remove(refs []chathistory.Ref) {
+	for _, ref := range refs {
+		b.waiting[ref.Place] = slices.DeleteFunc(b.waiting[ref.Place], func(e entry) bool { return e.id == ref.ID })
+	}
+}
+
+// recordPush removes the messages that the last attempt has covered, and remembers them as pushed.
+func (b *mailbox) recordPush(covered []chathistory.Ref) {
+	b.remove(covered)
+	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > maxAge })
+	for _, ref := range covered {
+		b.pushed[ref.ID] = b.attempted
+	}
+}
+
+// startInterval begins the interval from the last attempt, which has succeeded, to the next push.
+func (b *mailbox) startInterval(st *fsm.State) {
+	b.succeeded = b.attempted
+	if b.forCalls || b.interval == 0 || b.hasReadSincePush(st) {
+		b.interval = minInterval
+	} else {
+		b.interval = min(2*b.interval, maxInterval)
+	}
+	b.positions = map[string]id.Event{}
+	for _, place := range st.Rooms().Reads(b.who) {
+		b.positions[place] = readPosition(st, b.who, place)
+	}
+}

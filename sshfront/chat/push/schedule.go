@@ -1,0 +1,90 @@
+package push
+
+import (
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/sshfront/chat/chathistory"
+)
+
+// attempt is one push to one user. Its goroutine may read only the key of the mailbox.
+type attempt struct {
+	box *mailbox
+	due []chathistory.Ref
+
+	at      time.Time         // zero if no message needed a push any more
+	covered []chathistory.Ref // the due messages, except those in an unavailable archive
+	answer  answer
+}
+
+// schedule decides which mailbox is served next. Only the pusher's loop uses it.
+type schedule struct {
+	view     func(func(*fsm.State))
+	due      []*mailbox
+	inFlight map[*mailbox]bool
+}
+
+func newSchedule(view func(func(*fsm.State))) *schedule {
+	return &schedule{view: view, inFlight: map[*mailbox]bool{}}
+}
+
+func (s *schedule) clear() { s.due = nil }
+
+// fill prunes the mailboxes, schedules those that need a push, and returns how many messages have expired. Calls come
+// first, and among equals the users who were served longest ago.
+func (s *schedule) fill(all map[mailboxKey]*mailbox) (expired int64) {
+	now := time.Now()
+	var calls, others []*mailbox
+	for key, box := range all {
+		if s.inFlight[box] {
+			continue
+		}
+		s.view(func(st *fsm.State) {
+			expired += box.prune(st, now)
+			switch due := box.isDue(st, now); {
+			case due && box.forCalls:
+				calls = append(calls, box)
+			case due:
+				others = append(others, box)
+			case box.isUnused(now):
+				delete(all, key)
+			}
+		})
+	}
+	byLastAttempt := func(a, b *mailbox) int { return a.attempted.Compare(b.attempted) }
+	slices.SortFunc(calls, byLastAttempt)
+	slices.SortFunc(others, byLastAttempt)
+	s.due = slices.Concat(calls, others)
+	return expired
+}
+
+// hasNext reports whether an attempt can start, if the limiter allows the given number of requests in flight. Only
+// calls run beside other attempts.
+func (s *schedule) hasNext(capacity int) bool {
+	return len(s.due) > 0 && len(s.inFlight) < capacity && (s.due[0].forCalls || len(s.inFlight) == 0)
+}
+
+// start returns the next attempt. The caller must pass its result to finish.
+func (s *schedule) start() attempt {
+	box := s.due[0]
+	s.due = s.due[1:]
+	s.inFlight[box] = true
+	return attempt{box: box, due: box.due(time.Now())}
+}
+
+// finish records the result of an attempt. A message stays in its mailbox if the ntfy server has failed, or if it has
+// left memory and the archive is unavailable.
+func (s *schedule) finish(a attempt) {
+	delete(s.inFlight, a.box)
+	if a.at.IsZero() {
+		a.box.remove(a.due)
+		return
+	}
+	a.box.attempted = a.at
+	a.box.mayRetry = a.box.forCalls && a.answer.turnedAway
+	if a.answer.accepted {
+		a.box.recordPush(a.covered)
+		s.view(a.box.startInterval)
+	}
+}

@@ -1,0 +1,32 @@
+package exec
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/record"
+)
+
+// noMajorityTimeout is how long mentions -f waits on a node without a majority. After that time the command exits, so
+// that the calling script can try another node.
+const noMajorityTimeout = 20 * time.Second
+
+const mentionsHelp = `Shows the unread direct messages and mentions of all your rooms, and marks
+nothing as read. With --after it shows those after ID, read or not. A line has
+the ID, the time in UTC, the room or "private", the author and the text. It does
+not make you appear connected.`
+
+// printMentions prints the direct messages and mentions that are addressed to the user, across all places.
+func (c command) printMentions() int {
+	return (&readCommand{c: c, mentions: true}).run(host.AllMessages, true)
+}
+
+// formatMentionLine formats a message as one line. The line begins with the message ID, which can be passed to
+// --after.
+func formatMentionLine(e record.Event) string {
+	at, text := formatTimeAndText(e)
+	text += strings.TrimSuffix(formatQuoteLine(e.Quote), "\n")
+	return e.ID.String() + " " + at + " " + cmp.Or(e.Room, "private") + " " + strings.ReplaceAll(text, "\n", " ⏎ ") + "\n"
+}

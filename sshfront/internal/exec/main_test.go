@@ -1,9 +1,0 @@
-package exec_test
-
-import (
-	"testing"
-
-	"moniker/sshfront/internal/fakecluster"
-)
-
-func TestMain(m *testing.M) { fakecluster.Main(m) }

@@ -1,9 +1,0 @@
-package mention_test
-
-import (
-	"testing"
-
-	"moniker/sshfront/internal/fakecluster"
-)
-
-func TestMain(m *testing.M) { fakecluster.Main(m) }

@@ -1,0 +1,81 @@
+package slash
+
+import (
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/profile"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/pushtopic"
+	"moniker/sshfront/chat/texts"
+)
+
+// setPush implements /set push VALUE.
+func setPush(c Call, d profile.Definition, value string) Outcome {
+	if value == "" || value == profile.Off {
+		return Outcome{Propose: fsm.SetPush{}.By, Done: func() string { return strings.TrimSpace(settingRow(c, d)) }}
+	}
+	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool { return chat.HasRegisteredNick(st, c.Who) })
+	switch {
+	case c.pushURL == "":
+		return refuse(texts.NoPush(c.Lang, c.Self))
+	case !isRegistered:
+		return c.refusef("Push needs a registered nickname, which stays yours while you are away: /register")
+	}
+	out := c.toOutcome(turnPushOn(c, value), nil)
+	out.OfferScan = true
+	return out
+}
+
+// turnPushOn returns the change after which the user has a valid topic. The state machine knows no servers and would
+// keep the topic of another one, so a first step deletes that topic.
+func turnPushOn(c Call, value string) chat.Change {
+	turnOn := chat.Change{
+		Command: fsm.SetPush{Value: value, Topic: pushtopic.New(c.pushURL)}.By,
+		Note:    func() string { return describeSubscription(c) },
+	}
+	if pushtopic.StateOf(c.actor().Profile(), c.pushURL) != pushtopic.Foreign {
+		return turnOn
+	}
+	turnOn.SkippedStepsText = c.Lang.Text("Your old push address is deleted, so push is off. To try again: /set push %s", value)
+	return chat.Change{Command: fsm.SetPush{}.By, NextStep: func() (chat.Change, error) { return turnOn, nil }}
+}
+
+// describePushProblem describes, for a row of /set, why the user's value of push is not in force. It returns "" if it is.
+func describePushProblem(c Call) string {
+	prefs := c.actor().Profile()
+	switch state := pushtopic.StateOf(prefs, c.pushURL); {
+	case state == pushtopic.Off:
+		return ""
+	case c.pushURL == "":
+		return c.Lang.Text("%s sends nothing to your phone", c.Self)
+	case state != pushtopic.Valid:
+		return c.Lang.Text("your phone needs a new address: /set push %s", prefs.Get(profile.Push))
+	}
+	return ""
+}
+
+// describeSubscription shows the address of the user's pushes, or why there is none. It returns "" if push is off.
+func describeSubscription(c Call) string {
+	prefs := c.actor().Profile()
+	renewal := texts.PushRenewal(c.Lang, prefs, c.pushURL, c.Self)
+	switch {
+	case c.pushURL == "":
+		return texts.NoPush(c.Lang, c.Self)
+	case !pushtopic.HasPush(prefs, c.pushURL):
+		return renewal
+	}
+	address := c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic
+	if renewal != "" {
+		return address + "\n" + renewal
+	}
+	advice := c.Lang.Text("A push shows who wrote to you. /set push text adds the message.")
+	if prefs.Get(profile.Push) == profile.Text {
+		advice = c.Lang.Text("A push shows the message, so the ntfy server can read it.")
+	}
+	advice += "\n" + c.Lang.Text("After you subscribe, lock your phone and type /notify test.")
+	if c.Kind.IsTerminal() { // The address comes last for a person, so that it fits on one screen with the QR code.
+		return advice + "\n" + address
+	}
+	return address + "\n" + advice
+}

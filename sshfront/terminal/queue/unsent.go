@@ -1,0 +1,112 @@
+package queue
+
+import (
+	"strings"
+
+	"moniker/fsm/draft"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/slash"
+)
+
+// UnknownPlace is the place of a line that was begun behind a switch that has not succeeded.
+const UnknownPlace = "elsewhere"
+
+// Unsent is a line that the cluster has not accepted.
+type Unsent struct {
+	Text     string
+	Audience Audience
+	Target   slash.Target // the selected message, and what the screen showed at the first key
+	Held     bool         // the line is complete, and waits for the user's decision
+	wasSaved bool         // the line comes from a draft that the cluster has stored
+}
+
+// Audience says for whom a line was typed.
+type Audience struct {
+	Place  string
+	joined id.Event // tells the room from a later one with the same name; set when the user leaves the room
+	behind int      // number of the pending switch that decides Place, or zero
+	Astray bool     // the line may be meant for other readers, and is only offered for Place
+	unseen change   // the changes that the user may not have seen at the first key
+}
+
+// Line is an entered and parsed Unsent.
+type Line struct {
+	slash.Line
+	Audience Audience
+	WasHeld  bool // the user has confirmed the line
+	number   int  // set if the line may switch places
+}
+
+// held returns the line as a value that waits for the user's decision.
+func (l Line) held() Unsent {
+	u := Unsent{Text: l.Typed, Audience: l.Audience, Target: l.Target, Held: true}
+	if !l.Points() { // The selection has stayed in the prompt.
+		u.Target = withSelection(u.Target, slash.Target{})
+	}
+	return u
+}
+
+// PrecedesQuestion reports whether the line was begun before the user saw the last question, and so cannot answer it.
+func (l Line) PrecedesQuestion() bool { return l.Audience.unseen&question != 0 }
+
+// withSelection returns t with the selected message of another target.
+func withSelection(t, from slash.Target) slash.Target {
+	t.Pick, t.Whole = from.Pick, from.Whole
+	return t
+}
+
+// isMessageCommand reports whether text is a command that acts on an existing message, such as /edit or /delete.
+func isMessageCommand(text string) bool {
+	l := slash.Parse(text)
+	return l.Points() && !l.Plain()
+}
+
+// mayBeAstray reports whether the line is held for its audience, or will be when it is entered.
+func (u Unsent) mayBeAstray() bool { return u.Audience.Astray || u.Audience.unseen&ofPlace != 0 }
+
+// The cluster stores a draft line as text. A line with more to say begins with flags, the ID of its selected message
+// and a space. Each flag is one of two characters that users cannot type. The flags mean an edit, a private room, a
+// held line and a line that is astray. A stored draft may have fewer flags, and the missing ones are off.
+const (
+	flagOff = "\x01"
+	flagOn  = "\x02"
+)
+
+// Encode returns the line as the cluster stores it.
+func (u Unsent) Encode() string {
+	head := ""
+	for _, on := range []bool{u.Target.Whole, !u.Target.PrivateRoom.IsZero(), u.Held || u.mayBeAstray(), u.mayBeAstray()} {
+		if on {
+			head += flagOn
+		} else {
+			head += flagOff
+		}
+	}
+	head += record.ID(u.Target.Pick).String()
+	if strings.Trim(head, flagOff) == "" || len(head)+len(u.Text) >= draft.MaxBytes {
+		return u.Text
+	}
+	return head + " " + u.Text
+}
+
+// Decode returns a draft that the cluster has stored. joined is the event at which the user joined its room.
+func Decode(saved draft.Draft, joined id.Event) Draft {
+	d := Draft{Place: saved.Place, Joined: joined}
+	for _, stored := range saved.Lines {
+		u := Unsent{Text: stored, Target: slash.Target{Shown: id.Event{Index: saved.Kept}}, wasSaved: true}
+		head, text, _ := strings.Cut(stored, " ")
+		pick := strings.TrimLeft(head, flagOff+flagOn)
+		isOn := func(i int) bool { return i < len(head) && head[i] == flagOn[0] }
+		if pick != head && (*record.ID)(&u.Target.Pick).UnmarshalText([]byte(pick)) == nil {
+			u.Text = text
+			u.Target.Whole = isOn(0)
+			if isOn(1) {
+				u.Target.PrivateRoom = joined
+			}
+			u.Held, u.Audience.Astray = isOn(2), isOn(3)
+		}
+		d.Lines = append(d.Lines, u)
+	}
+	return d
+}
