@@ -36,8 +36,7 @@
 //	slash              runs the slash commands
 //	text/words         splits their arguments
 //	text/amount        parses durations, sizes and numbers
-//	text/when          parses points in time
-//	text/zone          parses time zones
+//	text/when          parses points in time, and time zones
 //	chat/lookup        finds the owner of a nickname, and the connected users
 //	text/safe          removes unsafe characters
 //	chat               builds the command for all interfaces, with the Audience and Consent invariants

@@ -15,8 +15,8 @@ import (
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/when"
 	"moniker/sshfront/text/words"
-	"moniker/sshfront/text/zone"
 )
 
 const (
@@ -116,7 +116,7 @@ func parseSettingValue(c Call, d profile.Definition, typed string) (value, errTe
 		return value, ""
 	}
 	if d.Name == profile.Zone {
-		name, ok := zone.Parse(typed)
+		name, ok := when.ParseZone(typed)
 		if !ok || !d.Allows(name) {
 			return "", c.Lang.Text("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", texts.Shorten(typed))
 		}
@@ -272,7 +272,7 @@ func describeSettingValue(c Call, d profile.Definition, value string) string {
 // currentTimeInZone formats the current time in the named time zone.
 func currentTimeInZone(c Call, name string) string {
 	now := fsm.Query(c.View, (*fsm.State).Clock)
-	z, err := zone.Location(name)
+	z, err := when.ZoneLocation(name)
 	if err != nil {
 		return c.Lang.Text("an unknown time")
 	}
@@ -294,9 +294,9 @@ func completeSettingArgs(_ Call, before, word string) []string {
 	case word == "":
 		return nil
 	}
-	found := filterByPrefix(zone.Names(), word)
-	for _, z := range zone.Names() {
-		if len(filterByPrefix([]string{zone.CityName(z)}, word)) > 0 && !slices.Contains(found, z) {
+	found := filterByPrefix(when.ZoneNames(), word)
+	for _, z := range when.ZoneNames() {
+		if len(filterByPrefix([]string{when.ZoneCity(z)}, word)) > 0 && !slices.Contains(found, z) {
 			found = append(found, z)
 		}
 	}

@@ -12,11 +12,11 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
-	"moniker/sshfront/text/zone"
+	"moniker/sshfront/text/when"
 )
 
 func TestSuggestedTimeZonesExist(t *testing.T) {
-	all := zone.Names()
+	all := when.ZoneNames()
 	if len(all) < 400 || !slices.Contains(all, "America/Argentina/Buenos_Aires") || !slices.IsSorted(all[:len(all)-1]) {
 		t.Fatalf("%d zones", len(all))
 	}
@@ -34,7 +34,7 @@ func TestZoneIsFoundByCity(t *testing.T) {
 		"utc": "UTC", "Etc/GMT+3": "Etc/GMT+3", "buenos aires": "America/Argentina/Buenos_Aires",
 		"Atlantis": "", "": "", "Local": "", "../../etc/passwd": "", "/etc/localtime": "", "UTC\x00": "",
 	} {
-		if got, ok := zone.Parse(typed); ok != (want != "") || ok && got != want {
+		if got, ok := when.ParseZone(typed); ok != (want != "") || ok && got != want {
 			t.Errorf("%q is %q, %v; want %q", typed, got, ok, want)
 		}
 	}
@@ -185,7 +185,7 @@ func TestZoneAcceptsAliasesAndUTCOffsets(t *testing.T) {
 		"Asia/Beijing": "Asia/Shanghai", "beijing": "Asia/Shanghai", "北京": "Asia/Shanghai", "UTC+8": "UTC+8", "gmt-3": "UTC-3", "+08:00": "UTC+8",
 		"UTC+5:30": "UTC+0530", "UTC+0530": "UTC+0530", "UTC": "UTC", "UTC+15": "", "UTC+8:60": "", "UTC+": "", "+x": "",
 	} {
-		got, ok := zone.Parse(typed)
+		got, ok := when.ParseZone(typed)
 		if ok != (want != "") || ok && got != want {
 			t.Errorf("%s is %q, %v; want %q", typed, got, ok, want)
 		}

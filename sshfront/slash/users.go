@@ -21,7 +21,7 @@ import (
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
-	"moniker/sshfront/text/zone"
+	"moniker/sshfront/text/when"
 )
 
 const (
@@ -370,7 +370,7 @@ func (n *whoisInfo) sessionTexts(c Call) (all []string) {
 // addLocalTime appends the owner's local time to text if their time zone is set. The time goes on the last line if it
 // fits, and otherwise on a new line.
 func (n *whoisInfo) addLocalTime(c Call, text string) string {
-	z, err := zone.Location(n.person.Zone)
+	z, err := when.ZoneLocation(n.person.Zone)
 	if n.person.Zone == "" || err != nil {
 		return text
 	}

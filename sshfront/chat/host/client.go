@@ -21,7 +21,7 @@ import (
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/text/lang"
-	"moniker/sshfront/text/zone"
+	"moniker/sshfront/text/when"
 )
 
 // Client represents the peer of an authenticated connection. It is owned by the session or command that runs on the
@@ -91,7 +91,7 @@ func (c *Client) Past() chathistory.Reader {
 func (c *Client) Now() time.Time {
 	name, set := "", false
 	c.host.View(func(st *fsm.State) { name, set = st.Profiles().Of(c.who).Own(profile.Zone) })
-	if z, err := zone.Location(name); set && err == nil {
+	if z, err := when.ZoneLocation(name); set && err == nil {
 		return c.host.Now().In(z)
 	}
 	return c.host.Now().UTC()

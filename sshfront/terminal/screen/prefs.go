@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
-	"moniker/sshfront/text/zone"
+	"moniker/sshfront/text/when"
 )
 
 const maxCachedZones = 1000
@@ -55,8 +55,8 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	}
 	style.Lang = p.Lang
 	s.Editor.SetLang(p.Lang)
-	name := term.Env["TZ"]   // Few clients send TZ.
-	if zone.IsOffset(name) { // The TZ variable inverts the sign, so TZ=UTC-8 means the zone commonly called UTC+8.
+	name := term.Env["TZ"]       // Few clients send TZ.
+	if when.IsZoneOffset(name) { // The TZ variable inverts the sign, so TZ=UTC-8 means the zone commonly called UTC+8.
 		name = ""
 	}
 	if own, set := row.Own(profile.Zone); set {
@@ -110,7 +110,7 @@ func (z *zoneCache) lookup(name string) (*time.Location, bool) {
 	if known, ok := z.all[name]; ok {
 		return known, true
 	}
-	loc, err := zone.Location(name)
+	loc, err := when.ZoneLocation(name)
 	if err != nil {
 		return time.UTC, false
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"moniker/sshfront/text/lang"
-	"moniker/sshfront/text/zone"
 )
 
 var (
@@ -121,13 +120,13 @@ func parseZoneSuffix(word string, local *time.Location) *time.Location {
 	case "Z", "UTC", "GMT":
 		return time.UTC
 	}
-	if !zone.IsOffset(word) && !strings.Contains(word, "/") {
+	if !IsZoneOffset(word) && !strings.Contains(word, "/") {
 		return nil
 	}
-	name, ok := zone.Parse(word)
+	name, ok := ParseZone(word)
 	if !ok {
 		return nil
 	}
-	z, _ := zone.Location(name)
+	z, _ := ZoneLocation(name)
 	return z
 }

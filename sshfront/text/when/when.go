@@ -1,5 +1,6 @@
 // Package when parses dates and times, in every format that moniker prints and in the forms that users write:
 // 2026-03-05T08:00:00Z, Thu 5 Mar 08:00, 3月5日, yesterday, 3 min ago. Every command that takes a time uses it.
+// It also parses the names of time zones.
 //
 // The caller passes the current time, whose zone is the default for input without a zone. Ambiguous input is
 // rejected. Each error is a complete user-facing sentence.

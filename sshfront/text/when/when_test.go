@@ -17,12 +17,11 @@ import (
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/when"
-	"moniker/sshfront/text/zone"
 )
 
 func mustLoadLocation(t *testing.T, name string) *time.Location {
 	t.Helper()
-	z, err := zone.Location(name)
+	z, err := when.ZoneLocation(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +44,7 @@ func TestAllPrintedTimeFormatsRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	const day = 24 * time.Hour
 	upTo := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
-	for _, name := range append(zone.Names(), "UTC+8", "UTC-0330", "Japan", "Etc/GMT+5") {
+	for _, name := range append(when.ZoneNames(), "UTC+8", "UTC-0330", "Japan", "Etc/GMT+5") {
 		z := mustLoadLocation(t, name)
 		at := time.Date(2024, 1, 1, 0, 0, 0, 0, z).Add(upTo(2000 * day))
 		if _, change := at.ZoneBounds(); !change.IsZero() && r.IntN(4) > 0 {

@@ -1,5 +1,4 @@
-// Package zone parses time zones entered by users.
-package zone
+package when
 
 import (
 	"fmt"
@@ -8,9 +7,9 @@ import (
 	"time"
 )
 
-// zoneNames lists the zones that tab completion offers. They come from zone.tab in the tz database, which is in the
+// zonesByRegion lists the zones that tab completion offers. They come from zone.tab in the tz database, which is in the
 // public domain. Each line has the form "region: cities". Parse also accepts legacy names and UTC offsets.
-const zoneNames = `
+const zonesByRegion = `
 Africa: Abidjan Accra Addis_Ababa Algiers Asmara Bamako Bangui Banjul Bissau Blantyre Brazzaville Bujumbura
 Africa: Cairo Casablanca Ceuta Conakry Dakar Dar_es_Salaam Djibouti Douala El_Aaiun Freetown Gaborone Harare
 Africa: Johannesburg Juba Kampala Khartoum Kigali Kinshasa Lagos Libreville Lome Luanda Lubumbashi Lusaka
@@ -56,10 +55,10 @@ Pacific: Norfolk Noumea Pago_Pago Palau Pitcairn Pohnpei Port_Moresby Rarotonga 
 Pacific: Wake Wallis
 `
 
-// Names returns the names of the zones that completion offers, in byte order, with UTC last.
-func Names() []string {
+// ZoneNames returns the names of the zones that completion offers, in byte order, with UTC last.
+func ZoneNames() []string {
 	var all []string
-	for line := range strings.Lines(strings.TrimSpace(zoneNames)) {
+	for line := range strings.Lines(strings.TrimSpace(zonesByRegion)) {
 		region, cities, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		for city := range strings.FieldsSeq(cities) {
 			all = append(all, region+"/"+city)
@@ -68,14 +67,14 @@ func Names() []string {
 	return append(all, "UTC")
 }
 
-// CityName returns the last component of a zone name, such as Berlin for Europe/Berlin.
-func CityName(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
+// ZoneCity returns the last component of a zone name, such as Berlin for Europe/Berlin.
+func ZoneCity(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
 
-// Parse resolves user input to a time zone name, ignoring case. A city name alone is enough if it is unique. ok is
+// ParseZone resolves user input to a time zone name, ignoring case. A city name alone is enough if it is unique. ok is
 // false if there is no such zone.
-func Parse(input string) (name string, ok bool) {
+func ParseZone(input string) (name string, ok bool) {
 	input = strings.ReplaceAll(strings.TrimSpace(input), " ", "_")
-	if strings.EqualFold(CityName(input), "Beijing") || input == "北京" { // the tz database has no entry for Beijing
+	if strings.EqualFold(ZoneCity(input), "Beijing") || input == "北京" { // the tz database has no entry for Beijing
 		return "Asia/Shanghai", true
 	}
 	if offset, ok := parseOffset(input); ok {
@@ -83,11 +82,11 @@ func Parse(input string) (name string, ok bool) {
 	}
 	var found string
 	ambiguous := false
-	for _, z := range Names() {
+	for _, z := range ZoneNames() {
 		if strings.EqualFold(z, input) {
 			return z, true
 		}
-		if strings.EqualFold(CityName(z), input) {
+		if strings.EqualFold(ZoneCity(z), input) {
 			found, ambiguous = z, found != ""
 		}
 	}
@@ -101,16 +100,16 @@ func Parse(input string) (name string, ok bool) {
 	return input, err == nil
 }
 
-// Location returns the time.Location for a zone name returned by Parse.
-func Location(name string) (*time.Location, error) {
+// ZoneLocation returns the time.Location for a zone name returned by Parse.
+func ZoneLocation(name string) (*time.Location, error) {
 	if offset, ok := parseOffset(name); ok {
 		return time.FixedZone(name, offset*60), nil
 	}
 	return time.LoadLocation(name)
 }
 
-// IsOffset reports whether a zone is an offset from UTC such as UTC+8.
-func IsOffset(zone string) bool {
+// IsZoneOffset reports whether a zone is an offset from UTC such as UTC+8.
+func IsZoneOffset(zone string) bool {
 	_, ok := parseOffset(zone)
 	return ok
 }
