@@ -8,8 +8,7 @@
 //
 // The user connects, and claims a nickname:
 //
-//	limit/proxy        reads the client's address from a load balancer
-//	limit/gate         admits the connection
+//	limit/gate         admits the connection, and reads the client's address from a load balancer
 //	limit/budget       limits its memory
 //	chat/pubkey        decides which keys can log in
 //	chat/authority     decides whom a certificate logs in as

@@ -11,7 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/limit/scheduler"
 	"moniker/sshfront/terminal/session"
 	"moniker/sshfront/text/fsmtime"
@@ -29,7 +29,7 @@ const (
 // setTCPTimeouts makes TCP close the connection to a dead machine within limit. TCP keepalive covers an idle
 // connection, and TCP_USER_TIMEOUT covers unacknowledged data. Non-TCP connections rely on SSH keepalives alone.
 func setTCPTimeouts(nc net.Conn, limit time.Duration) {
-	if tcp, ok := proxy.Socket(nc).(*net.TCPConn); ok {
+	if tcp, ok := gate.Socket(nc).(*net.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: limit / 2, Interval: limit / 6, Count: 3})
 		_ = setUserTimeout(tcp, limit)
 	}

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/limit/gate"
-	"moniker/sshfront/limit/proxy"
 )
 
 const (
@@ -43,10 +42,10 @@ func (s *Server) tryAgainDisconnectPacket() []byte {
 }
 
 // refuseBalancer refuses a load balancer's connection that has no valid PROXY header. err is the error from
-// proxy.Read.
+// gate.ReadProxyHeader.
 func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, err error) {
 	hint, needs := "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers", " needs a"
-	if errors.Is(err, proxy.ErrMalformed) {
+	if errors.Is(err, gate.ErrMalformedProxyHeader) {
 		hint, needs = "try the other version of the PROXY protocol in the load balancer", " cannot read the"
 	}
 	s.LogSeldom(hclog.Warn, "connection refused", err, "from", nc.RemoteAddr(), "hint", hint)
@@ -56,7 +55,7 @@ func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.
 // refuseUnexpectedHeader refuses a connection that sent a PROXY header but does not come from a load balancer. The
 // server must already have sent its version string.
 func (s *Server) refuseUnexpectedHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
-	s.LogSeldom(hclog.Warn, "connection refused", gate.ErrProxyHeader, "from", nc.RemoteAddr(),
+	s.LogSeldom(hclog.Warn, "connection refused", gate.ErrUnexpectedProxyHeader, "from", nc.RemoteAddr(),
 		"hint", "if this address is your load balancer's, add it to serve --proxy-from")
 	packet := disconnectPacket(protocolError, s.NodeName+" takes no PROXY header from this address (serve --proxy-from).")
 	s.counts.refused.Add(1)
@@ -84,7 +83,7 @@ func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 		unhook := context.AfterFunc(ctx, func() { nc.Close() })
 		defer unhook()
 		// Closing with unread input would cause a TCP reset, which discards the data just written.
-		if half, ok := proxy.Socket(nc).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		if half, ok := gate.Socket(nc).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 			_, _ = io.CopyN(io.Discard, nc, gate.LongestOpening)
 		}
 	})

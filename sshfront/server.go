@@ -19,7 +19,6 @@ import (
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/limit/gate"
-	"moniker/sshfront/limit/proxy"
 	"moniker/sshfront/terminal/session"
 )
 
@@ -162,7 +161,7 @@ func (s *Server) admitProxied(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 		defer end(nil)
 		_ = nc.SetDeadline(time.Now().Add(min(proxyHeaderTimeout, s.Limits.Handshake))) // if setting the deadline fails, the read fails too
 		unhook := context.AfterFunc(connCtx, func() { _ = nc.SetReadDeadline(time.Now()) })
-		client, err := proxy.Read(nc)
+		client, err := gate.ReadProxyHeader(nc)
 		s.gate.Leave(admitted)
 		switch {
 		case ctx.Err() != nil:
@@ -170,7 +169,7 @@ func (s *Server) admitProxied(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 		case !unhook():
 			s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), s.tryAgainDisconnectPacket()...))
 			s.recordHandshakeFailure(ctx, nc, fmt.Errorf("its PROXY header was not read yet: %w", errEvicted))
-		case errors.Is(err, proxy.ErrClosed): // a health check
+		case errors.Is(err, gate.ErrClosedBeforeProxyHeader): // a health check
 			nc.Close()
 		case err != nil:
 			s.refuseBalancer(ctx, wg, nc, err)
@@ -212,7 +211,7 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 			account.Close()
 			s.gate.Leave(admitted)
 			switch {
-			case errors.Is(err, gate.ErrProxyHeader):
+			case errors.Is(err, gate.ErrUnexpectedProxyHeader):
 				s.refuseUnexpectedHeader(ctx, wg, nc)
 				return
 			case errors.Is(err, errRetryLater):

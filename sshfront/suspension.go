@@ -7,7 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 )
@@ -114,7 +114,7 @@ func (c *conn) isExpectedToRead() bool {
 }
 
 func (c *conn) setTCPTimeout(limit time.Duration) {
-	if tcp, ok := proxy.Socket(c.net).(*net.TCPConn); ok {
+	if tcp, ok := gate.Socket(c.net).(*net.TCPConn); ok {
 		_ = setUserTimeout(tcp, limit)
 	}
 }

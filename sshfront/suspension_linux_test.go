@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"moniker/sshfront/limit/proxy"
+	"moniker/sshfront/limit/gate"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/long"
 )
@@ -36,7 +36,7 @@ func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
 		must(t, err)
 		return time.Duration(ms) * time.Millisecond
 	}
-	c := &conn{srv: srv, net: &proxy.Conn{Conn: nc}, startTime: time.Now().Add(-asleep)} // the socket is wrapped, as it is behind a load balancer
+	c := &conn{srv: srv, net: &gate.ProxiedConn{Conn: nc}, startTime: time.Now().Add(-asleep)} // the socket is wrapped, as it is behind a load balancer
 	ctx, answered := context.WithCancel(t.Context())
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)

@@ -10,13 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"moniker/sshfront/limit/proxy"
 	"moniker/sshfront/limit/scheduler"
 )
 
-// ErrProxyHeader is returned by Conn.Read if a PROXY header arrives instead of the client's version string. Without
+// ErrUnexpectedProxyHeader is returned by Conn.Read if a PROXY header arrives instead of the client's version string. Without
 // this check, the SSH library would skip a version 1 header and the load balancer would be mistaken for the client.
-var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
+var ErrUnexpectedProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
 // maxSlotHoldTime is how long a connection may hold a handshake slot after the scheduler has woken the connection.
 // Normally the SSH library's next read releases the slot after about a millisecond. The limit is needed because the
@@ -76,9 +75,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 		c.preamble.consume(b[:n])
 		c.opened.Store(c.preamble.bytesWanted() == 0)
 		c.heard.Store(len(c.preamble.first) > 0)
-		if proxy.IsHeader(c.preamble.first) {
+		if isProxyHeader(c.preamble.first) {
 			c.header.Store(true)
-			return 0, ErrProxyHeader
+			return 0, ErrUnexpectedProxyHeader
 		}
 		return n, err
 	}
@@ -121,7 +120,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 }
 
 // Refusable reports whether the server should end the handshake with an unencrypted disconnect message. This is the
-// case after ErrProxyHeader, or if the connection was evicted before its key exchange.
+// case after ErrUnexpectedProxyHeader, or if the connection was evicted before its key exchange.
 func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.wasEvictedBeforeKeyExchange(c.c) }
 
 // Close closes the socket. If the connection is Refusable, Close only interrupts the library's read, so that the
@@ -176,7 +175,7 @@ func (p *preambleParser) bytesWanted() int {
 
 // consume advances the parser over b, which must be no longer than bytesWanted.
 func (p *preambleParser) consume(b []byte) {
-	p.first = append(p.first, b[:min(len(b), proxy.SignatureBytes-len(p.first))]...)
+	p.first = append(p.first, b[:min(len(b), proxySignatureBytes-len(p.first))]...)
 	for _, c := range b {
 		switch p.stage {
 		case 0:

@@ -13,7 +13,7 @@ import (
 // untranslated lists the code that is deliberately English-only, grouped by reason. Each name is a directory or file
 // under sshfront, or a declaration in the form package.name.
 var untranslated = map[string]string{
-	"for the log": `keyboard.go keychoice.go memory.go output.go resume.go server.go limit/proxy
+	"for the log": `keyboard.go keychoice.go memory.go output.go resume.go server.go
 		sshfront.dropSilent sshfront.dropStuckWrite sshfront.dropStuckClose sshfront.dropNoSession sshfront.dropTooManyRekeys sshfront.dropTooManyRequests
 		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.runAdmin exec.end host.RecordClaim host.WhyEnded host.ErrAccessDenied
 		host.Apply host.rejectionReason host.LogTurnedAway host.End host.Open host.Keep host.WrongCode terminal/session/phase.go session.handleResult

@@ -1,9 +1,4 @@
-// Package proxy reads the header in which a load balancer passes on a client's address. It supports versions 1 and 2
-// of the PROXY protocol: https://www.haproxy.org/download/3.4/doc/proxy-protocol.txt.
-//
-// It uses only the parser of the proxyproto library. The library's connection type is unsuitable, because it reads
-// the header lazily, which can block RemoteAddr, and it holds a buffer for as long as it is open.
-package proxy
+package gate
 
 import (
 	"bufio"
@@ -17,55 +12,61 @@ import (
 	"github.com/pires/go-proxyproto"
 )
 
+// A load balancer passes on a client's address in a header of version 1 or 2 of the PROXY protocol:
+// https://www.haproxy.org/download/3.4/doc/proxy-protocol.txt.
+//
+// This file uses only the parser of the proxyproto library. The library's connection type is unsuitable, because it
+// reads the header lazily, which can block RemoteAddr, and it holds a buffer for as long as it is open.
+
 const (
 	maxV1HeaderBytes = 107
 
-	// SignatureBytes is how many bytes IsHeader needs at most.
-	SignatureBytes = 12
+	// proxySignatureBytes is how many bytes isProxyHeader needs at most.
+	proxySignatureBytes = 12
 )
 
 // These errors are returned by Read.
 var (
-	ErrClosed    = errors.New("the connection ended before its first byte")
-	ErrMissing   = errors.New("it sent no PROXY header")
-	ErrMalformed = errors.New("its PROXY header is malformed")
+	ErrClosedBeforeProxyHeader = errors.New("the connection ended before its first byte")
+	ErrMissingProxyHeader      = errors.New("it sent no PROXY header")
+	ErrMalformedProxyHeader    = errors.New("its PROXY header is malformed")
 )
 
-// IsHeader reports whether the first bytes of a connection are the start of a PROXY header.
-func IsHeader(first []byte) bool {
+// isProxyHeader reports whether the first bytes of a connection are the start of a PROXY header.
+func isProxyHeader(first []byte) bool {
 	return bytes.HasPrefix(first, proxyproto.SIGV1) || bytes.HasPrefix(first, proxyproto.SIGV2)
 }
 
-// Conn is a connection through a load balancer whose PROXY header has been read.
-type Conn struct {
+// ProxiedConn is a connection through a load balancer whose PROXY header has been read.
+type ProxiedConn struct {
 	net.Conn // the connection to the load balancer
 	client   net.Addr
 	rest     []byte // buffered bytes that followed the header
 }
 
-// Read reads the PROXY header from a connection, waiting until the connection's deadline. If the header has no TCP
+// ReadProxyHeader reads the PROXY header from a connection, waiting until the connection's deadline. If the header has no TCP
 // client address, as in a health check, the load balancer counts as the client. Extra fields (TLVs) are ignored.
-func Read(nc net.Conn) (*Conn, error) {
+func ReadProxyHeader(nc net.Conn) (*ProxiedConn, error) {
 	r := bufio.NewReaderSize(nc, 2*maxV1HeaderBytes)
 	from := r
 	first, err := r.Peek(1)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, ErrMissing
+		return nil, ErrMissingProxyHeader
 	case err != nil:
-		return nil, ErrClosed
+		return nil, ErrClosedBeforeProxyHeader
 	case first[0] == proxyproto.SIGV1[0]:
 		from = bufferV1Header(r)
 	}
 	header, err := proxyproto.Read(from)
 	switch {
 	case errors.Is(err, proxyproto.ErrNoProxyProtocol):
-		return nil, ErrMissing
+		return nil, ErrMissingProxyHeader
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return nil, fmt.Errorf("%w: %w", ErrMalformedProxyHeader, err)
 	}
 	rest, _ := r.Peek(r.Buffered())
-	c := &Conn{Conn: nc, client: nc.RemoteAddr(), rest: bytes.Clone(rest)}
+	c := &ProxiedConn{Conn: nc, client: nc.RemoteAddr(), rest: bytes.Clone(rest)}
 	if client, _, ok := header.TCPAddrs(); ok && header.Command.IsProxy() {
 		c.client = client
 	}
@@ -92,10 +93,10 @@ func bufferV1Header(r *bufio.Reader) *bufio.Reader {
 var plainIPv4 = regexp.MustCompile(` (\d+\.)`)
 
 // RemoteAddr returns the address of the client.
-func (c *Conn) RemoteAddr() net.Addr { return c.client }
+func (c *ProxiedConn) RemoteAddr() net.Addr { return c.client }
 
 // Read reads the connection's data that follows the PROXY header.
-func (c *Conn) Read(b []byte) (int, error) {
+func (c *ProxiedConn) Read(b []byte) (int, error) {
 	if len(c.rest) == 0 {
 		return c.Conn.Read(b)
 	}
@@ -106,7 +107,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // Socket returns the underlying connection if nc is a *Conn, and nc otherwise. Callers use it to set socket options.
 func Socket(nc net.Conn) net.Conn {
-	if c, ok := nc.(*Conn); ok {
+	if c, ok := nc.(*ProxiedConn); ok {
 		return c.Conn
 	}
 	return nc

@@ -1,4 +1,4 @@
-package proxy_test
+package sshfront_test
 
 import (
 	"encoding/binary"

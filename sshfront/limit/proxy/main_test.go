@@ -1,9 +1,0 @@
-package proxy_test
-
-import (
-	"testing"
-
-	"moniker/test/support/fakecluster"
-)
-
-func TestMain(m *testing.M) { fakecluster.Main(m) }
