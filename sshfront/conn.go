@@ -12,8 +12,8 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/time/rate"
 
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/terminal/session"
@@ -58,7 +58,7 @@ type conn struct {
 	srv              *Server
 	net              net.Conn
 	ssh              *ssh.ServerConn
-	certificateFault *authority.Fault // why the client's certificate did not admit it; may be nil
+	certificateFault *pubkey.CertificateFault // why the client's certificate did not admit it; may be nil
 	chans            <-chan ssh.NewChannel
 	reqs             <-chan *ssh.Request
 	startTime        time.Time
@@ -230,7 +230,7 @@ func (l *requestLimit) exhausted() bool { return l.refused.Load() >= maxRefusedR
 func (c *conn) acceptChannel(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, numOpen int) bool {
 	allowed, refusal := c.allowRequest(), c.refusal.Load()
 	if refusal == nil && c.cert != nil { // otherwise a connection could wait for the end of a ban
-		refusal = authority.CheckExpiry(c.cert, time.Now())
+		refusal = pubkey.CheckExpiry(c.cert, time.Now())
 	}
 	switch {
 	case nc.ChannelType() != "session":

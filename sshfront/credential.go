@@ -7,7 +7,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/pubkey"
 )
 
@@ -21,20 +20,20 @@ type credential struct {
 	bareKey id.Fingerprint
 
 	cert         *ssh.Certificate // nil unless the login goes through a listed authority
-	pair         authority.Pair   // valid if cert is not nil
+	pair         pubkey.Pair      // valid if cert is not nil
 	certifiedKey id.Fingerprint   // the key inside cert
 }
 
 // newCredential returns what a key counts as. If it is a certificate that counts only as its inner key, the fault may
 // say why.
-func newCredential(view func(func(*fsm.State)), key ssh.PublicKey, user string, now time.Time) (credential, *authority.Fault) {
+func newCredential(view func(func(*fsm.State)), key ssh.PublicKey, user string, now time.Time) (credential, *pubkey.CertificateFault) {
 	shown := pubkey.Of(key)
 	cert, isCert := key.(*ssh.Certificate)
 	if !isCert {
 		return credential{key: shown.Print}, nil
 	}
 	known := fsm.Query(view, shown.In)
-	pair, fault := authority.Resolve(view, cert, known, user, now)
+	pair, fault := pubkey.ResolveCertificate(view, cert, known, user, now)
 	switch {
 	case pair.Key != "":
 		return credential{key: pair.Key, cert: cert, pair: pair, certifiedKey: known}, nil

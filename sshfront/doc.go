@@ -10,8 +10,7 @@
 //
 //	limit/gate         admits the connection, and reads the client's address from a load balancer
 //	limit/budget       limits its memory
-//	chat/pubkey        decides which keys can log in
-//	chat/authority     decides whom a certificate logs in as
+//	chat/pubkey        decides which keys can log in, and whom a certificate logs in as
 //	chat/clientkind    says whether a person or a program has connected
 //	text/nick          checks the nickname, and detects look-alikes
 //	chat/keycode       has the codes that add another device

@@ -20,7 +20,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/limit/gate"
@@ -167,11 +166,11 @@ func (c *conn) logCertificate() {
 		return
 	}
 	fields := []any{"from", c.net.RemoteAddr(), "key", c.key, "principal", c.pair.Principal}
-	c.srv.Logger.Info("certificate accepted", append(fields, authority.LogFields(c.cert)...)...)
+	c.srv.Logger.Info("certificate accepted", append(fields, pubkey.CertificateLogFields(c.cert)...)...)
 }
 
 // logRefusedCertificate logs why a certificate does not admit a client. It does nothing if the fault is nil.
-func (s *Server) logRefusedCertificate(from net.Addr, key id.Fingerprint, f *authority.Fault) {
+func (s *Server) logRefusedCertificate(from net.Addr, key id.Fingerprint, f *pubkey.CertificateFault) {
 	if f != nil {
 		s.LogSeldom(hclog.Info, "certificate refused", f.Cause.Error(), append([]any{"from", from, "key", key}, f.Fields...)...)
 	}

@@ -13,7 +13,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/chat/texts"
 )
@@ -44,10 +43,10 @@ type keySelector struct {
 	// lack the key. While logins are suspended, the allowlist is not the reason for a refusal.
 	acceptsUnlisted bool
 
-	fallback     credential       // verified, but not allowed to use the requested nickname; initially zero
-	fallbackBlob []byte           // the fallback as the client offered it
-	fault        *authority.Fault // of the offered certificate that was most likely meant for this server
-	unlisted     id.Fingerprint   // the first key that was refused as unlisted; the client has not proven it
+	fallback     credential               // verified, but not allowed to use the requested nickname; initially zero
+	fallbackBlob []byte                   // the fallback as the client offered it
+	fault        *pubkey.CertificateFault // of the offered certificate that was most likely meant for this server
+	unlisted     id.Fingerprint           // the first key that was refused as unlisted; the client has not proven it
 }
 
 // checkOfferedKey accepts or refuses a key that a client offers. The client has not yet proven that it has the
@@ -80,11 +79,11 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 // certificate is refused goes on to offer the plain key.
 func (k *keySelector) waivesTouchWithoutAuthority(key ssh.PublicKey, offered credential) bool {
 	return pubkey.WaivesTouch(key) && offered.key == pubkey.Of(key).Print &&
-		!authority.Vouches(k.view, key.(*ssh.Certificate), offered.key, time.Now())
+		!pubkey.VouchesForInnerKey(k.view, key.(*ssh.Certificate), offered.key, time.Now())
 }
 
 // explainTouch returns the banner for a certificate that may not waive the touch. The fault may be nil.
-func explainTouch(fault *authority.Fault) string {
+func explainTouch(fault *pubkey.CertificateFault) string {
 	const refusal = "Your certificate is refused, because only a valid one from a listed authority can waive the touch of a security key.\n"
 	return strings.ReplaceAll(texts.User{CertificateFault: fault}.WithCertificateFault(refusal), "\n", "\r\n")
 }
@@ -100,7 +99,7 @@ func (k *keySelector) isUnlisted(key id.Fingerprint) bool {
 
 // explainUnlisted returns the text for a refused key. It is in English, because the client has not sent its locale yet.
 // It does not mention a ban or a removal, because the client has not proven the key.
-func explainUnlisted(key id.Fingerprint, fault *authority.Fault) string {
+func explainUnlisted(key id.Fingerprint, fault *pubkey.CertificateFault) string {
 	text := texts.User{Key: key, CertificateFault: fault}.KeyNotListed()
 	text += "\nIf no other key lets you in, show this message to an operator of this server.\n"
 	return strings.ReplaceAll(text, "\n", "\r\n")
@@ -137,7 +136,7 @@ func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInter
 }
 
 // faultFor returns the fault of the client's certificate if the chosen key is not admitted, and nil otherwise.
-func (k *keySelector) faultFor(chosen id.Fingerprint) *authority.Fault {
+func (k *keySelector) faultFor(chosen id.Fingerprint) *pubkey.CertificateFault {
 	const anyNickname = ""
 	if k.fault == nil || k.canLogInAs(anyNickname, chosen) {
 		return nil

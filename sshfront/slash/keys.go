@@ -7,7 +7,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/keycode"
 	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/chat/texts"
@@ -62,13 +61,13 @@ type userKey struct {
 func userKeys(c Call) (all []userKey) {
 	c.View(func(st *fsm.State) {
 		keys := st.Keys().Of(c.Who)
-		if authority.IsListedFor(st, c.Who) { // a retired key may log in with a certificate, so the user can revoke it
+		if pubkey.HasListedPair(st, c.Who) { // a retired key may log in with a certificate, so the user can revoke it
 			keys = append(keys, st.Keys().RetiredOf(c.Who)...)
 		}
 		for _, k := range keys {
 			own := userKey{Key: k, unlisted: k.Removed || st.UnlistedKey(k.Print)}
 			entry, _ := st.Listing(k.Print)
-			if principal, issuer, ok := authority.ParseNote(entry.Note); ok {
+			if principal, issuer, ok := pubkey.ParsePairNote(entry.Note); ok {
 				own.certificates = c.Lang.Text("certificates for %s from %s", principal, issuer)
 			}
 			for _, sid := range st.Lease().Of(c.Who) {

@@ -15,9 +15,9 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/text/lang"
@@ -35,8 +35,8 @@ type Client struct {
 	kind clientkind.Kind // set by NewAttachment
 	lang atomic.Value    // holds a lang.Lang
 
-	certifiedKey     id.Fingerprint   // the key inside the certificate, if the client has logged in through an authority
-	certificateFault *authority.Fault // may be nil
+	certifiedKey     id.Fingerprint           // the key inside the certificate, if the client has logged in through an authority
+	certificateFault *pubkey.CertificateFault // may be nil
 
 	// Bare is the fingerprint of the public key inside the client's certificate. It is empty if Key returns the
 	// fingerprint of a plain key. The next session adds the bare key to the user's keys.
@@ -52,7 +52,7 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 
 // SetCertificate records the key inside the certificate with which the client has logged in through an authority, or
 // else why its certificate did not admit it. Refusals name the fault.
-func SetCertificate(c *Client, certifiedKey id.Fingerprint, fault *authority.Fault) {
+func SetCertificate(c *Client, certifiedKey id.Fingerprint, fault *pubkey.CertificateFault) {
 	c.certifiedKey, c.certificateFault = certifiedKey, fault
 }
 
@@ -150,12 +150,12 @@ func (r *admissionResult) rejectionReason() string {
 func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 	who, admitted := st.Keys().Who(c.key)
 	operator := st.IsOperator(who)
-	certifiedRevoked := c.certifiedKey != "" && authority.IsRevoked(st, c.certifiedKey)
+	certifiedRevoked := c.certifiedKey != "" && pubkey.IsRevoked(st, c.certifiedKey)
 	v := admissionResult{
 		who: who, removed: !admitted || certifiedRevoked, certifiedRevoked: certifiedRevoked, now: st.Time(), suspended: st.LoginsSuspended(),
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
-	v.usesAuthority = v.removed && !certifiedRevoked && authority.IsListedFor(st, who)
+	v.usesAuthority = v.removed && !certifiedRevoked && pubkey.HasListedPair(st, who)
 	v.ban, v.banned = st.Barred("", ban.Out, who)
 	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
 		if a, ok := gate.AddressOf(c.addr); ok {
@@ -209,7 +209,7 @@ func (c *Client) NotAllowed() string { return c.accessRevokedText(c.currentAdmis
 func (c *Client) accessRevokedText(v admissionResult) string {
 	switch {
 	case v.certifiedRevoked:
-		return authority.KeyLockedOut.In(c.Lang())
+		return pubkey.KeyLockedOut.In(c.Lang())
 	case v.removed:
 		return c.Lang().Text("this key was removed, and cannot log in any more.") + "\n" + c.Lang().Text("  your key   %s", c.key)
 	case v.banned:

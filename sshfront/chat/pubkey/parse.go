@@ -11,7 +11,6 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/text/plain"
 	"moniker/sshfront/text/safe"
 )
@@ -153,7 +152,7 @@ func parseEntry(lines []string) (keys []Key, used int, err *Error) {
 	line := strings.Join(words, " ")
 	if m := fingerprintLine.FindStringSubmatch(line); m != nil {
 		k, used = keyFromFingerprintMatch(m), 1
-		if principal, _, isPair := authority.ParseNote(k.Comment); isPair { // the note ends with a fingerprint of its own
+		if principal, _, isPair := ParsePairNote(k.Comment); isPair { // the note ends with a fingerprint of its own
 			return []Key{k}, used, checkComment(k.Print, principal)
 		}
 	} else if strings.HasPrefix(line, beginBlock) {

@@ -2,6 +2,13 @@
 // commands that take a key use it, so that they identify keys consistently.
 //
 // Errors are user-facing sentences. They never quote input that is not a key, because it may be a secret.
+//
+// # Certificates
+//
+// The team file lists pairs of a certificate authority and a principal. Each pair has a fingerprint, and the state
+// stores it as one more key of the user. Ownership, removal, bans and the audit log therefore need no rules for
+// certificates. ResolveCertificate checks a certificate and finds its pair. It follows sshd(8), but refuses all
+// critical options instead of enforcing them.
 package pubkey
 
 import (
@@ -15,7 +22,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/authority"
 )
 
 const minRSABits = 2048
@@ -154,7 +160,7 @@ func (k Key) In(st *fsm.State) id.Fingerprint {
 		return k.Print
 	}
 	if k.parsedCert != nil {
-		if pair, ok := authority.Names(st, k.parsedCert, k.Print); ok {
+		if pair, ok := PairNamedBy(st, k.parsedCert, k.Print); ok {
 			return pair
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/profile"
-	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/text/lang"
 )
 
@@ -164,7 +164,7 @@ func (u User) KeyNotListed() string {
 // RenewCertificate returns advice for a refused client that has offered no certificate. An agent drops a certificate
 // when it expires. A renewal does not help a revoked key.
 func (u User) RenewCertificate() string {
-	if fsm.Query(u.View, func(st *fsm.State) bool { return authority.IsRevoked(st, u.Key) }) {
+	if fsm.Query(u.View, func(st *fsm.State) bool { return pubkey.IsRevoked(st, u.Key) }) {
 		return u.Lang.Text("If you usually log in with a certificate, get one for a new key.")
 	}
 	return u.Lang.Text("If you usually log in with a certificate, renew it instead.")

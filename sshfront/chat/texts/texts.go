@@ -13,8 +13,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/chat/authority"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/sshfront/text/amount"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
@@ -33,7 +33,7 @@ type User struct {
 	Name lease.Nick     // the session's nickname as the user knows it; zero if there is none
 	Held lease.Nick     // the session's nickname as the node knows it; zero while detached
 
-	CertificateFault *authority.Fault // why the user's certificate did not admit them; may be nil
+	CertificateFault *pubkey.CertificateFault // why the user's certificate did not admit them; may be nil
 
 	Lang  lang.Lang
 	Clock func(id.Wall) string // formats a time with its zone; if nil, UTC is used

@@ -25,7 +25,7 @@ const (
 	proxySignatureBytes = 12
 )
 
-// These errors are returned by Read.
+// These errors are returned by ReadProxyHeader.
 var (
 	ErrClosedBeforeProxyHeader = errors.New("the connection ended before its first byte")
 	ErrMissingProxyHeader      = errors.New("it sent no PROXY header")

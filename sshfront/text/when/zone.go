@@ -100,7 +100,7 @@ func ParseZone(input string) (name string, ok bool) {
 	return input, err == nil
 }
 
-// ZoneLocation returns the time.Location for a zone name returned by Parse.
+// ZoneLocation returns the time.Location for a zone name returned by ParseZone.
 func ZoneLocation(name string) (*time.Location, error) {
 	if offset, ok := parseOffset(name); ok {
 		return time.FixedZone(name, offset*60), nil

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/authority"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/test/support/fake"
 	"moniker/test/support/rig"
 	"moniker/test/support/testkey"
@@ -28,7 +28,7 @@ func CertifiedTeamCommands(names ...string) []fsm.Command {
 	all := TeamCommands(names...)
 	for _, name := range names {
 		all = append(all, fsm.AssignKey{Who: testkey.ID(name), Key: PairKey(name)},
-			fsm.Allow{Identity: PairKey(name).Own(), Note: authority.Note(CompanyCA().PublicKey(), name+"@example.org")})
+			fsm.Allow{Identity: PairKey(name).Own(), Note: pubkey.PairNote(CompanyCA().PublicKey(), name+"@example.org")})
 	}
 	return all
 }
@@ -38,7 +38,7 @@ func CompanyCA() ssh.Signer { return testkey.Signer("the company's CA") }
 
 // PairKey returns the fingerprint that stands for the pair of CompanyCA and the user's principal, NAME@example.org.
 func PairKey(name string) id.Fingerprint {
-	return authority.Fingerprint(CompanyCA().PublicKey(), name+"@example.org")
+	return pubkey.PairFingerprint(CompanyCA().PublicKey(), name+"@example.org")
 }
 
 // Certify returns a certificate of CompanyCA for alice that is valid for an hour, unless changes say otherwise.

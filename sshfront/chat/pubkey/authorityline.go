@@ -9,7 +9,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/authority"
 )
 
 const authorityLineHint = `An authority's line is for the team file: alice cert-authority,principals="alice@example.org" ssh-ed25519 AAAA...`
@@ -32,7 +31,7 @@ func authorityPairs(k Key, pub ssh.PublicKey, options []string) (pairs []Key) {
 	for principal := range strings.SplitSeq(strings.ReplaceAll(m[1], `\"`, `"`), ",") {
 		if principal != "" {
 			pairs = append(pairs, Key{
-				Print: authority.Fingerprint(pub, principal), Comment: authority.Note(pub, principal), Principal: principal, options: k.options,
+				Print: PairFingerprint(pub, principal), Comment: PairNote(pub, principal), Principal: principal, options: k.options,
 			})
 		}
 	}
@@ -41,7 +40,9 @@ func authorityPairs(k Key, pub ssh.PublicKey, options []string) (pairs []Key) {
 
 // IsListedAuthority reports whether the allowlist has a fingerprint as a pair of an authority and a principal. It goes
 // by the entry's note, which any key's comment can imitate, so it must not decide on access.
-func IsListedAuthority(st *fsm.State, key id.Fingerprint) bool { return authority.IsListed(st, key) }
+func IsListedAuthority(st *fsm.State, key id.Fingerprint) bool {
+	return IsListedPair(st, key)
+}
 
 func (k Key) isAuthority() bool { return slices.Contains(k.options, "cert-authority") }
 

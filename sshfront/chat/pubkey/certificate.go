@@ -1,4 +1,4 @@
-package authority
+package pubkey
 
 import (
 	"fmt"
@@ -30,19 +30,19 @@ type Pair struct {
 	Owner     id.Identity
 }
 
-// Fault explains why a certificate counts only as the key inside it.
-type Fault struct {
+// CertificateFault explains why a certificate counts only as the key inside it.
+type CertificateFault struct {
 	Cause  *lang.Phrase
 	Listed bool  // the certificate names a listed pair, so it was probably meant for this server
-	Fields []any // the certificate's LogFields
+	Fields []any // the certificate's CertificateLogFields
 }
 
-// Resolve returns the pair that a certificate logs in as. If the pair is zero, the certificate counts as its inner key,
+// ResolveCertificate returns the pair that a certificate logs in as. If the pair is zero, the certificate counts as its inner key,
 // which the state knows by the fingerprint inner. The fault then says why, unless the inner key is an admitted user's.
 // user is the SSH user name. The caller must verify that the client has the private key.
-func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, user string, now time.Time) (Pair, *Fault) {
+func ResolveCertificate(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, user string, now time.Time) (Pair, *CertificateFault) {
 	if cause := checkForm(cert); cause != nil {
-		return Pair{}, &Fault{Cause: cause, Fields: LogFields(cert)}
+		return Pair{}, &CertificateFault{Cause: cause, Fields: CertificateLogFields(cert)}
 	}
 	pairs := pairsOf(cert)
 	name, _ := nick.Parse(user)
@@ -53,15 +53,15 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 		requested = st.Lease().Row(name.Key).Owner
 		innerWins, innerRefused = judgeInnerKey(st, inner)
 	})
-	refuse := func(cause *lang.Phrase) (Pair, *Fault) {
-		return Pair{}, &Fault{Cause: cause, Listed: len(pairs) > 0, Fields: LogFields(cert)}
+	refuse := func(cause *lang.Phrase) (Pair, *CertificateFault) {
+		return Pair{}, &CertificateFault{Cause: cause, Listed: len(pairs) > 0, Fields: CertificateLogFields(cert)}
 	}
 	switch {
 	case innerWins:
 		return Pair{}, nil
 	case len(pairs) == 0:
 		return refuse(lang.New("This server does not list your certificate's authority %s for %s.",
-			ssh.FingerprintSHA256(cert.SignatureKey), display(cert.ValidPrincipals...)))
+			ssh.FingerprintSHA256(cert.SignatureKey), displayCertificateTexts(cert.ValidPrincipals...)))
 	case innerRefused:
 		return refuse(KeyLockedOut)
 	}
@@ -77,8 +77,8 @@ func Resolve(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 	return pairs[0], nil
 }
 
-// Vouches reports whether a certificate is valid, and names a listed pair of the user who owns its inner key.
-func Vouches(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, now time.Time) bool {
+// VouchesForInnerKey reports whether a certificate is valid, and names a listed pair of the user who owns its inner key.
+func VouchesForInnerKey(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, now time.Time) bool {
 	if checkForm(cert) != nil {
 		return false
 	}
@@ -90,9 +90,9 @@ func Vouches(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Finger
 	return len(pairs) > 0 && checkValidity(cert, pairs[0].Principal, now) == nil
 }
 
-// Names returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair is no
+// PairNamedBy returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair is no
 // longer listed. It returns false if the inner key is an admitted user's, or if the pairs do not have exactly one owner.
-func Names(st *fsm.State, cert *ssh.Certificate, inner id.Fingerprint) (id.Fingerprint, bool) {
+func PairNamedBy(st *fsm.State, cert *ssh.Certificate, inner id.Fingerprint) (id.Fingerprint, bool) {
 	pairs := keepListed(st, pairsOf(cert))
 	if len(pairs) == 0 {
 		pairs = keepOwned(st, pairsOf(cert))
@@ -109,7 +109,7 @@ func haveOneOwner(pairs []Pair) bool {
 
 func pairsOf(cert *ssh.Certificate) (pairs []Pair) {
 	for _, principal := range cert.ValidPrincipals {
-		pairs = append(pairs, Pair{Key: Fingerprint(cert.SignatureKey, principal), Principal: principal})
+		pairs = append(pairs, Pair{Key: PairFingerprint(cert.SignatureKey, principal), Principal: principal})
 	}
 	return pairs
 }
@@ -175,7 +175,7 @@ func checkValidity(cert *ssh.Certificate, principal string, now time.Time) *lang
 	switch {
 	case len(cert.CriticalOptions) > 0:
 		return lang.New("Your certificate has the critical option %s, which moniker does not enforce.",
-			display(slices.Sorted(maps.Keys(cert.CriticalOptions))...))
+			displayCertificateTexts(slices.Sorted(maps.Keys(cert.CriticalOptions))...))
 	case cert.Signature.Format == ssh.KeyAlgoRSA:
 		return lang.New("Your certificate is signed with ssh-rsa (SHA-1). Its authority must use rsa-sha2-512.")
 	case uint64(now.Unix()) < cert.ValidAfter:
@@ -196,16 +196,16 @@ func CheckExpiry(cert *ssh.Certificate, now time.Time) *lang.Phrase {
 	return lang.New("Your certificate expired at %s. Renew it, and connect again.", formatTime(cert.ValidBefore))
 }
 
-// LogFields returns the names and values that identify a certificate in the log.
-func LogFields(cert *ssh.Certificate) []any {
+// CertificateLogFields returns the names and values that identify a certificate in the log.
+func CertificateLogFields(cert *ssh.Certificate) []any {
 	return []any{
-		"id", display(cert.KeyId), "serial", cert.Serial,
+		"id", displayCertificateTexts(cert.KeyId), "serial", cert.Serial,
 		"authority", ssh.FingerprintSHA256(cert.SignatureKey), "inner_key", ssh.FingerprintSHA256(cert.Key),
 	}
 }
 
-// display joins texts from a certificate into a line of bounded length that is safe to show.
-func display(texts ...string) string {
+// displayCertificateTexts joins texts from a certificate into a line of bounded length that is safe to show.
+func displayCertificateTexts(texts ...string) string {
 	return safe.Line(fmt.Sprintf("%.200s", strings.Join(texts, ", ")))
 }
 
