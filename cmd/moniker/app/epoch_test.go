@@ -16,7 +16,6 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 	"moniker/transport"
@@ -156,7 +155,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := nodekeys.GenerateClusterKeys(datadir.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true},
+	r, keys, err := datadir.GenerateClusterKeys(datadir.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true},
 		datadir.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)

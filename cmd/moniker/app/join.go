@@ -13,7 +13,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/fsm"
 	"moniker/transport"
 )
@@ -100,7 +99,7 @@ func (e enroller) bootstrapCluster(r datadir.Record, keys datadir.Keys) (datadir
 	if e.secret.BootstrapErr != nil {
 		return r, keys, e.secret.BootstrapErr
 	}
-	return nodekeys.GenerateClusterKeys(r, keys)
+	return datadir.GenerateClusterKeys(r, keys)
 }
 
 // joinCluster asks the nodes at c.Join, one after the other, to add this node to their cluster.

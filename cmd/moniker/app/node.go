@@ -18,7 +18,6 @@ import (
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
 	"moniker/cmd/moniker/node/monitor/metrics"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -33,7 +32,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		return nil, err
 	}
 	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "time to write entries to the log, with fsync")
-	host := nodekeys.ExtractHostKeys(p.keys)
+	host := datadir.ExtractHostKeys(p.keys)
 	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}

@@ -25,7 +25,6 @@ import (
 	"moniker/cmd/moniker/node/monitor"
 	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/cmd/moniker/node/monitor/page"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/cmd/moniker/node/nodelog"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
@@ -49,7 +48,7 @@ type nodeDeps struct {
 	log             hclog.Logger // the node's logger; shorthand for out.Log
 	hints           []string     // addresses at which to look for other members
 
-	hostKeys    *nodekeys.HostKeys
+	hostKeys    *datadir.HostKeySigners
 	backupStats *backupset.Stats
 }
 
@@ -128,7 +127,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev,
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, secret: secret, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		folder: f, network: network, clock: clock, secret: secret, metrics: metrics.New(), hostKeys: datadir.NewHostKeySigners(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 		backupStats: backupset.NewStats(f, clock.Now),
 	}

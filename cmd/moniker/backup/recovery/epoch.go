@@ -19,7 +19,6 @@ import (
 	"moniker/cmd/moniker/cli/archivetext"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
@@ -53,7 +52,7 @@ func beginEpoch(ctx context.Context, f *datadir.Folder, e epochData, errs io.Wri
 	state := e.state
 	host := e.hostKeys
 	defer cli.ProgressContext(ctx, errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
-	signers, err := nodekeys.ParseHostKeys(host)
+	signers, err := datadir.ParseHostKeys(host)
 	if err != nil {
 		return cli.Failf("", "the SSH host key cannot be read: %s.", err)
 	}
@@ -67,7 +66,7 @@ func beginEpoch(ctx context.Context, f *datadir.Folder, e epochData, errs io.Wri
 	r.Node = keys.Node.ID()
 	r.Initialised = true
 	r.Level = state.Level()
-	if r, keys, err = nodekeys.GenerateClusterKeys(r, keys); err != nil {
+	if r, keys, err = datadir.GenerateClusterKeys(r, keys); err != nil {
 		return err
 	}
 	changes, err := state.NextEpoch(r.Cluster, member.Member{
@@ -150,7 +149,7 @@ func writeEpoch(files *datadir.Folder, r datadir.Record, keys datadir.Keys, stat
 // the operator can check that the keys are not outdated. The source argument names the node or backup that the keys
 // came from.
 func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
-	signers, err := nodekeys.ParseHostKeys(host)
+	signers, err := datadir.ParseHostKeys(host)
 	if err != nil {
 		return // beginEpoch reports this error
 	}

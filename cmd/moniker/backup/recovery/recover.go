@@ -18,7 +18,6 @@ import (
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -109,7 +108,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	stored.Archive.Add(later.Undo)
 	command = backupset.RecoverAuditText(command, r.Cluster, stored.Index, stored.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: nodekeys.ExtractHostKeys(keys), command: command, erased: later.Erased}
+	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: datadir.ExtractHostKeys(keys), command: command, erased: later.Erased}
 	var cleared retentionCommands
 	if outdated {
 		next.cleared = &cleared
@@ -123,7 +122,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
 		return err
 	}
-	printHostKeys(s.Out, nodekeys.ExtractHostKeys(keys), r.Name)
+	printHostKeys(s.Out, datadir.ExtractHostKeys(keys), r.Name)
 	if outdated {
 		io.WriteString(s.Out, accessWarning)
 	}

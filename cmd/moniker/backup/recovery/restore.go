@@ -27,7 +27,6 @@ import (
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
-	"moniker/cmd/moniker/node/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/member"
@@ -283,7 +282,7 @@ func readBackup(ctx context.Context, from string, s cmdio.Streams, put func(arch
 	case err != nil:
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", cmdio.InputName(from), cli.Reason(err))
 	}
-	if _, err := nodekeys.ParseHostKeys(hostKeysFromHeader(b.Header)); err != nil {
+	if _, err := datadir.ParseHostKeys(hostKeysFromHeader(b.Header)); err != nil {
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", cmdio.InputName(from), err)
 	}
 	return b, nil
@@ -317,7 +316,7 @@ func checkBackup(ctx context.Context, from string, s cmdio.Streams) error {
 	row("nodes", "%s", strings.Join(nodes, ", "))
 	row("feature level", "%d", state.Level())
 	row("contents", "%s", summarizeContents(state, b.Messages))
-	signers, _ := nodekeys.ParseHostKeys(hostKeysFromHeader(h)) // readBackup has already validated the keys
+	signers, _ := datadir.ParseHostKeys(hostKeysFromHeader(h)) // readBackup has already validated the keys
 	for i, signer := range signers {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
 	}

@@ -1,5 +1,5 @@
 // Package datadir manages the data directory of a node or a demo. It reads and writes the options of the last start,
-// the keys and the pid file, but not the Raft log or the snapshots.
+// the keys and the pid file, but not the Raft log or the snapshots. It also creates the keys of a new cluster.
 //
 // Only one process can have a data directory open, which flock enforces. Write replaces a file atomically, so after a
 // crash the file has either the old or the new content. To do so, it writes a temporary file, syncs it, renames it

@@ -1,16 +1,15 @@
-package nodekeys
+package datadir
 
 import (
 	"crypto/rand"
 	"encoding/hex"
 
-	"moniker/cmd/moniker/node/datadir"
 	"moniker/transport"
 )
 
 // GenerateClusterKeys generates the ID and CA of a new cluster, and signs the node's certificate. It also generates
 // the SSH host key that all nodes share, unless one is already present. It returns the updated record and keys.
-func GenerateClusterKeys(r datadir.Record, keys datadir.Keys) (datadir.Record, datadir.Keys, error) {
+func GenerateClusterKeys(r Record, keys Keys) (Record, Keys, error) {
 	var b [8]byte
 	rand.Read(b[:])
 	authority, err := transport.NewAuthority(hex.EncodeToString(b[:]), rand.Reader)
@@ -22,7 +21,7 @@ func GenerateClusterKeys(r datadir.Record, keys datadir.Keys) (datadir.Record, d
 		return r, keys, err
 	}
 	if keys.Host == nil {
-		if keys.HostPEM, keys.Host, err = datadir.NewHostKey(); err != nil {
+		if keys.HostPEM, keys.Host, err = NewHostKey(); err != nil {
 			return r, keys, err
 		}
 	}

@@ -1,4 +1,4 @@
-package nodekeys
+package datadir
 
 import (
 	"sync/atomic"
@@ -6,26 +6,25 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/node/datadir"
 )
 
-// HostKeys holds the SSH host keys of a node. The keys can be replaced while the node is running.
-type HostKeys struct {
+// HostKeySigners holds the SSH host keys of a node. The keys can be replaced while the node is running.
+type HostKeySigners struct {
 	signers atomic.Pointer[[]ssh.Signer]
 	changed chan struct{} // signaled by Set
 }
 
-// NewHostKeys returns an empty key set. Call Set before Get.
-func NewHostKeys() *HostKeys { return &HostKeys{changed: make(chan struct{}, 1)} }
+// NewHostKeySigners returns an empty key set. Call Set before Get.
+func NewHostKeySigners() *HostKeySigners { return &HostKeySigners{changed: make(chan struct{}, 1)} }
 
 // Get returns the active host key, followed by any upcoming key that is announced to clients during a rotation.
-func (h *HostKeys) Get() []ssh.Signer { return *h.signers.Load() }
+func (h *HostKeySigners) Get() []ssh.Signer { return *h.signers.Load() }
 
 // Changes returns a channel that receives a value after the keys are replaced.
-func (h *HostKeys) Changes() <-chan struct{} { return h.changed }
+func (h *HostKeySigners) Changes() <-chan struct{} { return h.changed }
 
 // Set replaces the keys. It changes nothing if it returns an error.
-func (h *HostKeys) Set(k cluster.HostKeys) error {
+func (h *HostKeySigners) Set(k cluster.HostKeys) error {
 	signers, err := ParseHostKeys(k)
 	if err != nil {
 		return err
@@ -49,6 +48,6 @@ func ParseHostKeys(k cluster.HostKeys) ([]ssh.Signer, error) {
 }
 
 // ExtractHostKeys returns the SSH host keys from the keys stored in a data directory.
-func ExtractHostKeys(k datadir.Keys) cluster.HostKeys {
+func ExtractHostKeys(k Keys) cluster.HostKeys {
 	return cluster.HostKeys{Version: k.Version, Now: k.HostPEM, Next: k.NextPEM}
 }
