@@ -14,7 +14,6 @@ import (
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
-	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -42,7 +41,7 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		},
 	})
 	if err == nil {
-		p.metrics.Add(func() []metrics.Metric {
+		p.metrics.Add(func() []monitor.Metric {
 			counts := server.Counts()
 			return append(monitor.SSHMetrics(counts), monitor.PushMetrics(counts, p.record.Push != "")...)
 		})

@@ -17,7 +17,6 @@ import (
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
-	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -77,7 +76,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 
 // newBackupService returns the node's backup service, and adds its metrics.
 func newBackupService(p nodeDeps, node *cluster.Node) nodebackup.Service {
-	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(p.backupStats.Values()) })
+	p.metrics.Add(func() []monitor.Metric { return monitor.BackupMetrics(p.backupStats.Values()) })
 	return nodebackup.New(node, nodebackup.Config{
 		DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
 	})

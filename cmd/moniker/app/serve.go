@@ -23,8 +23,6 @@ import (
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
-	"moniker/cmd/moniker/node/monitor/metrics"
-	"moniker/cmd/moniker/node/monitor/page"
 	"moniker/cmd/moniker/node/nodelog"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
@@ -42,7 +40,7 @@ type nodeDeps struct {
 	secret          config.SharedSecret // the cluster's shared secret; may be zero
 	pushToken       string              // access token for the server of --push; may be empty
 	pushTransport   pushTransport
-	metrics         *metrics.Exporter
+	metrics         *monitor.Exporter
 	metricsListener net.Listener // nil unless --metrics is set
 	out             *nodelog.Reporter
 	log             hclog.Logger // the node's logger; shorthand for out.Log
@@ -127,7 +125,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev,
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, secret: secret, metrics: metrics.New(), hostKeys: datadir.NewHostKeySigners(),
+		folder: f, network: network, clock: clock, secret: secret, metrics: monitor.NewExporter(), hostKeys: datadir.NewHostKeySigners(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 		backupStats: backupset.NewStats(f, clock.Now),
 	}
@@ -217,7 +215,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	if err != nil {
 		return closeUnstartedNode(node, err)
 	}
-	p.metrics.Handle("/", page.Handler(monitor.StatusPage(node, p.clock.Boot)))
+	p.metrics.Handle("/", monitor.StatusPage(node, p.clock.Boot))
 	p.metrics.Handle("/healthz", monitor.LivenessHandler(node))
 	p.metrics.Handle("/readyz", monitor.ReadinessHandler(node, sshCtx.Done()))
 	local, err := socket.Listen(p.folder)

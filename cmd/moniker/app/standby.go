@@ -14,7 +14,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
-	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/cmd/moniker/node/nodelog"
 	"moniker/fsm"
 )
@@ -85,7 +84,7 @@ func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *datadir.Folder
 	wg.Go(func() { socket.Server{Run: s.rejectAdminCommand}.Serve(serving, local) })
 	wg.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
 	if metricsListener != nil {
-		pages := metrics.New() // no node metrics are registered, so that alerts count the node as down
+		pages := monitor.NewExporter() // no node metrics are registered, so that alerts count the node as down
 		pages.Handle("/", monitor.ReadinessHandler(s, ctx.Done()))
 		pages.Handle("/healthz", monitor.LivenessHandler(s))
 		pages.Handle("/readyz", monitor.ReadinessHandler(s, ctx.Done()))

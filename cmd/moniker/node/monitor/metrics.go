@@ -4,19 +4,18 @@ import (
 	"runtime"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/sshfront"
 )
 
 // AddNodeMetrics registers the metrics of a node, its archive and its data directory.
-func AddNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, release string) {
-	e.Add(func() []metrics.Metric { return nodeMetrics(withSuspension(n.Counts(), n.View)) })
-	e.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
-	e.Add(func() []metrics.Metric { return machineMetrics(dir, release) })
+func AddNodeMetrics(e *Exporter, n *cluster.Node, dir, clusterID, release string) {
+	e.Add(func() []Metric { return nodeMetrics(withSuspension(n.Counts(), n.View)) })
+	e.Add(func() []Metric { return archiveMetrics(n.Archive().Report()) })
+	e.Add(func() []Metric { return machineMetrics(dir, release) })
 	info := clusterInfoMetric(clusterID)
-	e.Add(func() []metrics.Metric { return []metrics.Metric{info} })
+	e.Add(func() []Metric { return []Metric{info} })
 }
 
 // These are values of moniker_standing.
@@ -35,29 +34,29 @@ func withSuspension(c cluster.Counts, view func(func(*fsm.State))) cluster.Count
 }
 
 // machineMetrics returns the metrics for build information and for the free space in the data directory.
-func machineMetrics(dir, release string) []metrics.Metric {
+func machineMetrics(dir, release string) []Metric {
 	build := gauge("moniker_build_info", "always 1; the labels show the release and Go version", 1)
 	build.Labels = map[string]string{"version": release, "goversion": runtime.Version()}
-	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the data directory; -1 if unknown", resources.FreeDiskBytes(dir))}
+	return []Metric{build, gauge("moniker_disk_free_bytes", "free space for the data directory; -1 if unknown", resources.FreeDiskBytes(dir))}
 }
 
 // clusterInfoMetric returns an info metric that carries the cluster ID. The label is not named "cluster", because
 // many scrapers add a label of that name.
-func clusterInfoMetric(id string) metrics.Metric {
+func clusterInfoMetric(id string) Metric {
 	info := gauge("moniker_cluster_info", "always 1; the label shows the cluster id", 1)
 	info.Labels = map[string]string{"cluster_id": id}
 	return info
 }
 
 // nodeMetrics converts a node's counters to Prometheus metrics.
-func nodeMetrics(c cluster.Counts) []metrics.Metric {
+func nodeMetrics(c cluster.Counts) []Metric {
 	lag := secondsGauge("moniker_lag_seconds", "how long this node has not applied an entry that another node has; -1 without a majority", c.Lag)
 	if c.Lag < 0 {
 		lag.Value = -1000
 	}
 	stalled := counter("moniker_disk_stalled_seconds_total", "time for which this node has not served because its disk was stalled", c.DiskStalled)
 	stalled.Milli = true
-	return []metrics.Metric{
+	return []Metric{
 		counter("moniker_applied_entries_total", "log entries applied by this node", c.Applied),
 		counter("moniker_proposed_commands_total", "commands proposed by this node", c.Proposed),
 		counter("moniker_resent_commands_total", "commands that this node resent to a leader", c.Resent),
@@ -97,7 +96,7 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 }
 
 // archiveMetrics converts an archive report to Prometheus metrics.
-func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
+func archiveMetrics(a cluster.ArchiveReport) []Metric {
 	queue := gauge("moniker_archive_queue_ratio", "how full the archive's write queue is, from 0 to 1", int64(a.Queued)*10)
 	queue.Milli = true
 	waiting := gauge("moniker_archive_waiting", "1 while a gap or hole cannot be backfilled yet, as when a node is down", 0)
@@ -108,7 +107,7 @@ func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	if a.Trouble != "" {
 		failing.Value = 1
 	}
-	return []metrics.Metric{
+	return []Metric{
 		gauge("moniker_archive_messages", "messages in this node's archive", a.Messages),
 		gauge("moniker_archive_bytes", "size of the archive on the disk", a.FileBytes),
 		gauge("moniker_archive_gaps", "log ranges missing from the archive, which hide older messages", int64(len(a.Gaps))),
@@ -122,8 +121,8 @@ func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 }
 
 // SSHMetrics converts the SSH server's counters to Prometheus metrics.
-func SSHMetrics(c sshfront.Counts) []metrics.Metric {
-	return []metrics.Metric{
+func SSHMetrics(c sshfront.Counts) []Metric {
+	return []Metric{
 		gauge("moniker_ssh_connections", "open SSH connections", c.Connections),
 		gauge("moniker_ssh_unproven_connections", "open SSH connections that have not authenticated yet", c.Unproven),
 		counter("moniker_ssh_accepted_total", "SSH connections accepted", c.Accepted),
@@ -152,12 +151,12 @@ func SSHMetrics(c sshfront.Counts) []metrics.Metric {
 }
 
 // PushMetrics returns the metrics of a node's pushes. enabled reports whether the node has --push.
-func PushMetrics(c sshfront.Counts, enabled bool) []metrics.Metric {
+func PushMetrics(c sshfront.Counts, enabled bool) []Metric {
 	var on int64
 	if enabled {
 		on = 1
 	}
-	return []metrics.Metric{
+	return []Metric{
 		gauge("moniker_push_enabled", "1 if this node has --push", on),
 		counter("moniker_push_sent_total", "pushes that the ntfy server accepted, including users' tests", c.PushesSent),
 		counter("moniker_push_failures_total", "requests to the ntfy server that failed or were refused", c.PushesFailed),
@@ -167,21 +166,21 @@ func PushMetrics(c sshfront.Counts, enabled bool) []metrics.Metric {
 
 // BackupMetrics returns the metrics of a node's backups, given the Unix time of the last successful backup and the
 // number of failures.
-func BackupMetrics(last, failures int64) []metrics.Metric {
-	return []metrics.Metric{
+func BackupMetrics(last, failures int64) []Metric {
+	return []Metric{
 		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node created or saw in --backup-dir; 0 if none", last),
 		counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'; a scheduled backup that hangs counts once a minute", failures),
 	}
 }
 
-func counter(name, help string, value int64) metrics.Metric {
-	return metrics.Metric{Name: name, Help: help, Kind: metrics.Counter, Value: value}
+func counter(name, help string, value int64) Metric {
+	return Metric{Name: name, Help: help, Kind: Counter, Value: value}
 }
 
-func secondsGauge(name, help string, milliseconds int64) metrics.Metric {
-	return metrics.Metric{Name: name, Help: help, Kind: metrics.Gauge, Value: milliseconds, Milli: true}
+func secondsGauge(name, help string, milliseconds int64) Metric {
+	return Metric{Name: name, Help: help, Kind: Gauge, Value: milliseconds, Milli: true}
 }
 
-func gauge(name, help string, value int64) metrics.Metric {
-	return metrics.Metric{Name: name, Help: help, Kind: metrics.Gauge, Value: value}
+func gauge(name, help string, value int64) Metric {
+	return Metric{Name: name, Help: help, Kind: Gauge, Value: value}
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/node/monitor/metrics"
 	"moniker/sshfront"
 )
 
@@ -18,7 +17,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 	names := map[string]bool{}
 	for _, c := range []struct {
 		counts any
-		shown  []metrics.Metric
+		shown  []Metric
 	}{{node, nodeMetrics(node)}, {front, append(SSHMetrics(front), PushMetrics(front, false)...)}} {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
@@ -27,7 +26,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 				t.Errorf("%s is there already, or its count is", m.Name)
 			}
 			names[m.Name], values[m.Value] = true, true
-			if strings.HasSuffix(m.Name, "_total") != (m.Kind == metrics.Counter) {
+			if strings.HasSuffix(m.Name, "_total") != (m.Kind == Counter) {
 				t.Errorf("%s is of kind %d", m.Name, m.Kind)
 			}
 		}

@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +11,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli/archivetext"
-	"moniker/cmd/moniker/node/monitor/page"
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
@@ -30,10 +30,15 @@ type PageNode interface {
 	Counts() cluster.Counts
 }
 
-// StatusPage returns a function that collects the data for the status page.
-func StatusPage(n PageNode, now func() time.Duration) func() page.View {
+// StatusPage returns the handler of a node's status page. now is a monotonic clock.
+func StatusPage(n PageNode, now func() time.Duration) http.Handler {
+	return pageHandler(statusPageViewFunc(n, now))
+}
+
+// statusPageViewFunc returns a function that collects the data for the status page.
+func statusPageViewFunc(n PageNode, now func() time.Duration) func() pageView {
 	var lines rateMeter
-	return func() page.View {
+	return func() pageView {
 		v := statusView(n.Status(context.Background())) // no timeout is needed, because Status returns within about a second
 		v.Lines = lines.addSample(now(), n.Counts().Messages)
 		n.View(func(s *fsm.State) {
@@ -47,12 +52,12 @@ func StatusPage(n PageNode, now func() time.Duration) func() page.View {
 	}
 }
 
-func statusView(s cluster.Status) page.View {
-	v := page.View{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum, Up: s.VotersServing()}
+func statusView(s cluster.Status) pageView {
+	v := pageView{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum, Up: s.VotersServing()}
 	_, v.Voters = s.Voters()
 	sessions := 0
 	for _, n := range s.Nodes {
-		row := page.Node{Name: n.Name, State: n.State(), Up: n.Serves() && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
+		row := pageNodeRow{Name: n.Name, State: n.State(), Up: n.Serves() && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
 		if n.Reachable {
 			sessions += n.Sessions
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
@@ -82,7 +87,7 @@ func formatArchiveStatus(a *cluster.ArchiveReport) string {
 
 // listActiveNicks returns up to maxNicksShown nicknames that are held or in their grace period. The second result
 // reports whether the list was truncated.
-func listActiveNicks(n PageNode) (names []page.Name, more bool) {
+func listActiveNicks(n PageNode) (names []pageNickRow, more bool) {
 	for group := 0; group < lease.Groups && len(names) <= maxNicksShown; group++ { // collect more than the limit to detect truncation
 		n.View(func(s *fsm.State) {
 			for _, name := range s.Lease().NamesIn(group) {
@@ -92,15 +97,15 @@ func listActiveNicks(n PageNode) (names []page.Name, more bool) {
 			}
 		})
 	}
-	slices.SortFunc(names, func(a, b page.Name) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(names, func(a, b pageNickRow) int { return cmp.Compare(a.Name, b.Name) })
 	if len(names) > maxNicksShown {
 		return names[:maxNicksShown], true
 	}
 	return names, false
 }
 
-func nickRow(s *fsm.State, n lease.Status) page.Name {
-	row := page.Name{Name: n.Display, State: "held", Left: fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second).String()}
+func nickRow(s *fsm.State, n lease.Status) pageNickRow {
+	row := pageNickRow{Name: n.Display, State: "held", Left: fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second).String()}
 	if n.State == lease.Grace {
 		row.State = "in grace"
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/node/monitor/page"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -59,7 +58,7 @@ func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	n := newFakeNode(t)
 	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
-	pageView := StatusPage(n, func() time.Duration { return 0 })
+	pageView := statusPageViewFunc(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
 		n.apply(t, testIncarnation, fsm.Attach{
 			Session: id.Session{Incarnation: testIncarnation, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
@@ -73,7 +72,7 @@ func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	}
 	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.PageNames, Value: 1})
 	v = pageView()
-	if want := (page.Name{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
+	if want := (pageNickRow{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
 		t.Errorf("names are %+v, want %+v", v.Names, want)
 	}
 	if all := fmt.Sprintf("%+v", v); strings.Contains(all, "192.0.2.7") || strings.Contains(all, "SHA256") {
@@ -96,8 +95,8 @@ func TestStatusPageMarksLaggingNode(t *testing.T) {
 }
 
 func TestStatusPageShowsNodes(t *testing.T) {
-	v := StatusPage(newFakeNode(t), func() time.Duration { return 0 })()
-	want := []page.Node{
+	v := statusPageViewFunc(newFakeNode(t), func() time.Duration { return 0 })()
+	want := []pageNodeRow{
 		{Name: "n1", State: "leader", Up: true, Voter: true, Sessions: "2", Applied: "18,231", Release: "v1.4.0"},
 		{Name: "n2", State: "unreachable", Voter: true, Sessions: "-", Applied: "-"},
 	}

@@ -1,4 +1,4 @@
-package metrics
+package monitor
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func startExporter(t *testing.T) (addr string, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := New()
+	e := NewExporter()
 	e.Add(func() []Metric {
 		return []Metric{
 			{Name: "moniker_lines_total", Help: "lines said", Kind: Counter, Value: 7},

@@ -1,8 +1,4 @@
-// Package metrics serves Prometheus metrics over HTTP at /metrics, along with any other pages that a node registers.
-// There is no authentication. The number and the duration of connections are limited, so that scrapers cannot slow
-// the node down. Idle or slow connections do not block other clients. A PROXY protocol header before a request is
-// skipped, because some load balancers send one with their health checks.
-package metrics
+package monitor
 
 import (
 	"bytes"
@@ -32,20 +28,20 @@ const (
 	writeTimeout         = 10 * time.Second
 )
 
-// Kind is the Prometheus type of a metric.
-type Kind byte
+// MetricKind is the Prometheus type of a metric.
+type MetricKind byte
 
 // The supported metric types.
 const (
-	Counter Kind = iota + 1 // only grows while the process runs
-	Gauge                   // can go up and down
+	Counter MetricKind = iota + 1 // only grows while the process runs
+	Gauge                         // can go up and down
 )
 
 // Metric is the current value of a metric, with its name and metadata.
 type Metric struct {
 	Name   string // for example "moniker_posts_total"
 	Help   string
-	Kind   Kind
+	Kind   MetricKind
 	Value  int64
 	Milli  bool              // if true, the Value field is in thousandths of the metric's unit
 	Labels map[string]string // constant labels; may be nil
@@ -59,8 +55,8 @@ func (m Metric) Float() float64 {
 	return float64(m.Value)
 }
 
-// Source returns the current metrics. It must be fast and always return the same names.
-type Source func() []Metric
+// MetricSource returns the current metrics. It must be fast and always return the same names.
+type MetricSource func() []Metric
 
 // Exporter serves metrics and other pages over HTTP. All sources and pages must be added before Serve is called.
 type Exporter struct {
@@ -68,8 +64,8 @@ type Exporter struct {
 	pages    map[string]http.Handler // keyed by URL path
 }
 
-// New returns an exporter with the metrics of the Go runtime and the process.
-func New() *Exporter {
+// NewExporter returns an exporter with the metrics of the Go runtime and the process.
+func NewExporter() *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry(), pages: map[string]http.Handler{}}
 	e.Handle(metricsPath, promhttp.HandlerFor(e.registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	e.registry.MustRegister(
@@ -80,7 +76,7 @@ func New() *Exporter {
 }
 
 // Add registers a source of metrics. It panics if a metric name is already registered.
-func (e *Exporter) Add(s Source) { e.registry.MustRegister(sourceCollector{s}) }
+func (e *Exporter) Add(s MetricSource) { e.registry.MustRegister(sourceCollector{s}) }
 
 // Handle registers a page. The handler receives only GET and HEAD requests for exactly this path.
 func (e *Exporter) Handle(path string, page http.Handler) { e.pages[path] = limitConcurrency(page) }
@@ -95,8 +91,8 @@ func (e *Exporter) Durations(name, help string) (observe func(time.Duration)) {
 	return func(d time.Duration) { h.Observe(d.Seconds()) }
 }
 
-// sourceCollector adapts a Source to prometheus.Collector.
-type sourceCollector struct{ read Source }
+// sourceCollector adapts a MetricSource to prometheus.Collector.
+type sourceCollector struct{ read MetricSource }
 
 func (s sourceCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, m := range s.read() {

@@ -1,4 +1,4 @@
-package page
+package monitor
 
 // pageTemplate is the HTML template of the status page. Its CSS must not contain comments. html/template would strip
 // them, and the CSS would no longer match the hash in the Content-Security-Policy.

@@ -1,4 +1,4 @@
-package page
+package monitor
 
 import (
 	"crypto/sha256"
@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-func getPage(t *testing.T, getView func() View) (header func(string) string, body string) {
+func getPage(t *testing.T, getView func() pageView) (header func(string) string, body string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	Handler(getView).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+	pageHandler(getView).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
 	if w.Code != 200 {
 		t.Fatalf("status %d: %s", w.Code, w.Body)
 	}
@@ -22,11 +22,11 @@ func getPage(t *testing.T, getView func() View) (header func(string) string, bod
 
 func TestUserTextIsHTMLEscaped(t *testing.T) {
 	const evil = `<script>alert(1)</script><img src=x onerror="x">'"&`
-	_, body := getPage(t, func() View {
-		return View{
+	_, body := getPage(t, func() pageView {
+		return pageView{
 			Self: evil, Leader: evil, Sessions: evil, Lines: evil,
-			Nodes: []Node{{Name: evil, State: evil, Sessions: evil, Applied: evil, Release: evil}},
-			Names: []Name{{Name: evil, State: evil, Nodes: evil, Left: evil}},
+			Nodes: []pageNodeRow{{Name: evil, State: evil, Sessions: evil, Applied: evil, Release: evil}},
+			Names: []pageNickRow{{Name: evil, State: evil, Nodes: evil, Left: evil}},
 		}
 	})
 	if strings.Contains(body, "<script") || strings.Contains(body, "<img") {
@@ -39,7 +39,7 @@ func TestUserTextIsHTMLEscaped(t *testing.T) {
 }
 
 func TestCSPAllowsOnlyOwnInlineStyle(t *testing.T) {
-	header, body := getPage(t, func() View { return View{} })
+	header, body := getPage(t, func() pageView { return pageView{} })
 	_, style, _ := strings.Cut(body, "<style>")
 	style, _, found := strings.Cut(style, "</style>")
 	sum := sha256.Sum256([]byte(style))
@@ -55,12 +55,12 @@ func TestCSPAllowsOnlyOwnInlineStyle(t *testing.T) {
 }
 
 func TestHiddenNicknamesAreOmitted(t *testing.T) {
-	v := View{NamesHidden: true, Names: []Name{{Name: "alice"}}}
-	if _, body := getPage(t, func() View { return v }); strings.Contains(body, "alice") || !strings.Contains(body, "setting set page.names 1") {
+	v := pageView{NamesHidden: true, Names: []pageNickRow{{Name: "alice"}}}
+	if _, body := getPage(t, func() pageView { return v }); strings.Contains(body, "alice") || !strings.Contains(body, "setting set page.names 1") {
 		t.Errorf("hidden names:\n%s", body)
 	}
 	v.NamesHidden = false
-	if _, body := getPage(t, func() View { return v }); !strings.Contains(body, "alice") {
+	if _, body := getPage(t, func() pageView { return v }); !strings.Contains(body, "alice") {
 		t.Errorf("shown names:\n%s", body)
 	}
 }
@@ -68,7 +68,7 @@ func TestHiddenNicknamesAreOmitted(t *testing.T) {
 func TestPageIsRenderedAtMostOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
-		h := Handler(func() View { calls++; return View{} })
+		h := pageHandler(func() pageView { calls++; return pageView{} })
 		read := func() {
 			for range 5 {
 				h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
@@ -78,7 +78,7 @@ func TestPageIsRenderedAtMostOncePerSecond(t *testing.T) {
 		if calls != 1 {
 			t.Errorf("%d looks for 5 readers", calls)
 		}
-		time.Sleep(cacheTTL) // virtual time
+		time.Sleep(pageCacheTTL) // virtual time
 		read()
 		if calls != 2 {
 			t.Errorf("%d looks in 2 seconds", calls)

@@ -1,7 +1,4 @@
-// Package page renders a node's status page. The page is self-contained HTML without scripts, and reloads every two
-// seconds. The page never shows users' addresses, keys or messages, because anyone who can reach the metrics port can
-// read it. It shows nicknames only if an operator enables the page.names setting.
-package page
+package monitor
 
 import (
 	"bytes"
@@ -14,28 +11,28 @@ import (
 	"time"
 )
 
-// cacheTTL is how long a rendered page is reused, so that the rendering cost does not grow with the number of
+// pageCacheTTL is how long a rendered page is reused, so that the rendering cost does not grow with the number of
 // readers.
-const cacheTTL = time.Second
+const pageCacheTTL = time.Second
 
-// View holds the data that the status page shows.
-type View struct {
+// pageView holds the data that the status page shows.
+type pageView struct {
 	Self        string // the node that serves the page
 	Leader      string // empty if no leader is known
 	Quorum      bool
 	Up, Voters  int    // number of reachable voters, and total number of voters
 	Sessions    string // number of sessions in the cluster
 	Lines       string // messages per second in the cluster
-	Nodes       []Node
+	Nodes       []pageNodeRow
 	NamesHidden bool
-	Names       []Name
+	Names       []pageNickRow
 	More        bool // there are more nicknames than the page lists
 
 	LoginsSuspended bool
 }
 
-// Node is a row of the table of nodes.
-type Node struct {
+// pageNodeRow is a row of the table of nodes.
+type pageNodeRow struct {
 	Name, State       string
 	Up, Voter         bool
 	Sessions, Applied string
@@ -44,11 +41,11 @@ type Node struct {
 	ArchiveIsUnwell   bool
 }
 
-// Name is a row in the table of nicknames.
-type Name struct{ Name, State, Nodes, Left string }
+// pageNickRow is a row in the table of nicknames.
+type pageNickRow struct{ Name, State, Nodes, Left string }
 
-// Handler serves the status page. It calls getView at most once a second, and never concurrently.
-func Handler(getView func() View) http.Handler {
+// pageHandler serves the status page. It calls getView at most once a second, and never concurrently.
+func pageHandler(getView func() pageView) http.Handler {
 	tmpl := template.Must(template.New("page").Parse(pageTemplate))
 	var mu sync.Mutex
 	var cached []byte
@@ -56,7 +53,7 @@ func Handler(getView func() View) http.Handler {
 	render := func() ([]byte, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if cached == nil || time.Since(cachedAt) >= cacheTTL {
+		if cached == nil || time.Since(cachedAt) >= pageCacheTTL {
 			var out bytes.Buffer
 			if err := tmpl.Execute(&out, getView()); err != nil {
 				return nil, err
