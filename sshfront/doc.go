@@ -46,6 +46,7 @@
 //	limit/scheduler    decides when each session runs
 //	terminal/timeline  turns events into rows of text
 //	chat/mention       decides whom a message addresses
+//	text/match         finds a nickname, a keyword or a search term in a text
 //	chat/texts         formats refusals and notices
 //	text/lang          translates them
 //	text/fsmtime       converts the state's times

@@ -14,8 +14,8 @@ import (
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
-	"moniker/sshfront/text/render"
 )
 
 const (
@@ -100,7 +100,7 @@ func (a Actor) isExactMemberNick(word string) bool {
 	})
 }
 
-// accentedRivals keeps the mention of a user such as Áll from being taken for a word. It implements render.Rivals.
+// accentedRivals keeps the mention of a user such as Áll from being taken for a word. It implements match.Rivals.
 type accentedRivals struct {
 	view lookup.View
 	word string
@@ -118,7 +118,7 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	}
 	present := a.memberNickMatcher()
 	for _, word := range words {
-		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a.View, word}}
+		search := match.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a.View, word}}
 		if search.In(text, verbatim, present) {
 			return word
 		}

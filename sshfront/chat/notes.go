@@ -15,8 +15,8 @@ import (
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/mention"
 	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
-	"moniker/sshfront/text/render"
 )
 
 // These constants limit the notes that warn an author that a mentioned user will not see the message now. The history
@@ -46,7 +46,7 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 	var notes []string
 	var noted []User
 	present := a.memberNickMatcher()
-	var search render.MentionSearch // shared by all candidates, so that one work limit covers them all
+	var search match.MentionSearch // shared by all candidates, so that one work limit covers them all
 	for _, r := range a.mentionCandidates(m) {
 		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
 		mentionsUser := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
@@ -85,8 +85,8 @@ func (a Actor) memberNickMatcher() func(name string) bool {
 // each of their nicknames that occurs in the text. It omits the members if there are too many.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	addressed := addressedNames(m.Text, maxAddressed)
-	text := render.Fold(m.Text) // outside the lock
-	inText := func(name string) bool { return strings.Contains(text, render.Fold(name)) }
+	text := match.Fold(m.Text) // outside the lock
+	inText := func(name string) bool { return strings.Contains(text, match.Fold(name)) }
 	a.View(func(st *fsm.State) {
 		if p, known := st.People().Get(m.Answers); known {
 			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})

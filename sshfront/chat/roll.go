@@ -13,7 +13,7 @@ import (
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // RollCommand is the name of the slash command and of the exec command that print a roll.
@@ -178,7 +178,7 @@ func (a Actor) roomsNamedIn(text string) (named []string) {
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(known)) {
-		search := render.MentionSearch{Name: name, NeedsSign: true}
+		search := match.MentionSearch{Name: name, NeedsSign: true}
 		if search.In(text, true, func(longer string) bool { return known[longer] }) {
 			named = append(named, "#"+name)
 		}

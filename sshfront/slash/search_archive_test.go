@@ -10,7 +10,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/setting"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // newArchivedOpsRoom returns a cluster with alice and bob in #ops. Only the last 20 messages of a room stay in
@@ -38,13 +38,13 @@ func (a *indexedArchive) Select(ctx context.Context, q archival.Query) (archival
 	if slices.ContainsFunc(q.Terms, func(term string) bool { return term == "" || strings.ContainsAny(term, " \n") }) {
 		a.t.Errorf("the terms are %q", q.Terms)
 	}
-	if match := q.Match; match != nil {
+	if isHit := q.Match; isHit != nil {
 		if len(q.Terms)+len(q.Names) == 0 && q.After.IsZero() {
 			a.fullScans++
 		}
 		q.Match = func(r *archival.Row) bool {
-			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Searchable(r.Sentence()), term) }) &&
-				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Searchable(r.Nick))) && match(r)
+			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(match.Searchable(r.Sentence()), term) }) &&
+				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, match.Searchable(r.Nick))) && isHit(r)
 		}
 	}
 	return a.Archive.Select(ctx, q)

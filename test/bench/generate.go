@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // Rooms and words in the generated messages that the search cases rely on.
@@ -36,7 +36,7 @@ const (
 // openArchive opens the archive in dir. It always uses the same owner ID, so that any node can use a copy of the
 // generated file.
 func openArchive(dir string) (*archive.DB, error) {
-	return archive.Open(dir, "bench", render.Searchable, hclog.NewNullLogger())
+	return archive.Open(dir, "bench", match.Searchable, hclog.NewNullLogger())
 }
 
 // generateArchive ensures that b.archiveDir holds a fully indexed archive of b.messages messages. It extends an

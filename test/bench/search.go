@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // Target read latencies, in milliseconds.
@@ -69,7 +69,7 @@ func (c searchCase) run(querier archiveQuerier) (found int, err error) {
 	}
 	if c.words != nil {
 		query.Match = func(r *archival.Row) bool {
-			text := render.Fold(r.Text)
+			text := match.Fold(r.Text)
 			return (c.author == 0 || r.From == query.Authors[0]) &&
 				!slices.ContainsFunc(c.words, func(word string) bool { return !strings.Contains(text, word) })
 		}

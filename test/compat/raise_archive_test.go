@@ -16,7 +16,7 @@ import (
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm/archival"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // TestRaiseArchivesExistingMessages takes over a cluster of 0.1.0 whose lobby history is at its limit, and then posts
@@ -102,7 +102,7 @@ func openArchive(t *testing.T, dir string) *archive.DB {
 	t.Helper()
 	r, _, err := datadir.ReadRecord(dir)
 	must(t, err)
-	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Searchable, hclog.NewNullLogger())
+	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), match.Searchable, hclog.NewNullLogger())
 	must(t, err)
 	if c := db.Coverage(); len(c.Gaps)+len(c.Holes)+len(c.Lost) > 0 {
 		t.Errorf("%s has the coverage %+v", dir, c)

@@ -21,6 +21,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
 	"moniker/sshfront/text/render"
 	"moniker/test/support/memlog"
@@ -118,7 +119,7 @@ func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 
 // newIndexedArchive returns an archive that contains rows and has built its search index.
 func newIndexedArchive(t *testing.T, rows []archival.Row) *archive.DB {
-	db, err := archive.Open(t.TempDir(), "test", render.Searchable, hclog.NewNullLogger())
+	db, err := archive.Open(t.TempDir(), "test", match.Searchable, hclog.NewNullLogger())
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	must(t, db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: rows[len(rows)-1].ID.Index}))

@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/text/markup"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // randomMultilingualText returns random sequences of letters and combining marks from many writing systems.
@@ -37,7 +37,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	const messages, searches = 1_100, 200 // the archive starts indexing once it has 1,025 unindexed messages
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
-	db, err := archive.Open(t.TempDir(), "owner", render.Searchable, hclog.NewNullLogger())
+	db, err := archive.Open(t.TempDir(), "owner", match.Searchable, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 	for i := range id.Index(messages) {
 		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: randomMultilingualText(random), Emote: i%5 == 0}
 		rows = append(rows, archival.Row{Place: "#lobby", Version: m.ID, Message: m})
-		folded[m.ID] = render.Searchable(m.Sentence())
+		folded[m.ID] = match.Searchable(m.Sentence())
 	}
 	err = db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: messages})
 	for more := true; more && err == nil; {
@@ -61,7 +61,7 @@ func TestIndexedSearchMatchesFullScanForMultilingualText(t *testing.T) {
 		text := []rune(rows[random.IntN(messages)].Sentence())
 		n := min(2+random.IntN(5), len(text))
 		typed := string(text[random.IntN(len(text)-n+1):][:n])
-		terms := strings.Fields(render.Fold(strings.ToUpper(typed)))
+		terms := strings.Fields(match.Fold(strings.ToUpper(typed)))
 		misses := func(r archival.Row) bool {
 			return slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(folded[r.ID], term) })
 		}

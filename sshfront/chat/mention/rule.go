@@ -22,8 +22,8 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
-	"moniker/sshfront/text/render"
 )
 
 // Priority says how prominently a message is shown to a user who is viewing another place.
@@ -45,7 +45,7 @@ type Rule struct {
 	names  []string // nicknames by which the user can address themselves
 	prefs  profile.Row
 	place  string // place that the search field was last used for
-	search render.MentionSearch
+	search match.MentionSearch
 }
 
 // NewRule returns the rule for a user with the given nickname. The user's other nicknames in st also count as
@@ -59,7 +59,7 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 			names = append(names, other)
 		}
 	}
-	search := render.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: OtherUsers{view, who}}
+	search := match.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: OtherUsers{view, who}}
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
@@ -132,7 +132,7 @@ func (r *Rule) isSelfAddressed(m *history.Message) bool {
 		word, after = word[:end], word[end:]
 	}
 	addresses := signed || strings.HasPrefix(after, ":") || strings.HasPrefix(after, "：")
-	spells := func(name string) bool { return render.Fold(name) == render.Fold(word) }
+	spells := func(name string) bool { return match.Fold(name) == match.Fold(word) }
 	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.Rivals.Own(word)
 }
 
@@ -142,7 +142,7 @@ type OtherUsers struct {
 	Except id.Identity
 }
 
-// Own reports whether another user owns the nickname. It implements render.Rivals, and takes the state's lock.
+// Own reports whether another user owns the nickname. It implements match.Rivals, and takes the state's lock.
 func (u OtherUsers) Own(name string) (is bool) {
 	u.View(func(st *fsm.State) {
 		who, found := ownerOf(st, name)

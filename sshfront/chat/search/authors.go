@@ -8,8 +8,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
-	"moniker/sshfront/text/render"
 )
 
 // authorFilter matches messages against the from: filters of a query.
@@ -22,7 +22,7 @@ type authorFilter struct {
 
 func (f Finder) newAuthorFilter(names []nick.Name) (a authorFilter) {
 	for _, n := range names {
-		folded := render.Fold(n.Display)
+		folded := match.Fold(n.Display)
 		a.folded = append(a.folded, folded)
 		f.View(func(st *fsm.State) {
 			has, owned := lookup.Owner(st, lease.Nick(n))
@@ -48,7 +48,7 @@ func (a *authorFilter) matches(m *history.Message) bool {
 	if len(a.folded) == 0 || slices.Contains(a.owners, m.From) {
 		return true
 	}
-	switch folded := render.Fold(m.Nick); {
+	switch folded := match.Fold(m.Nick); {
 	case !slices.Contains(a.folded, folded):
 		return false
 	case slices.Contains(a.loose, folded):

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/words"
 )
 
@@ -72,7 +72,7 @@ func (f Finder) historyQuery(q Query) chathistory.Query {
 	query.Until = q.Period.Until
 	by := f.newAuthorFilter(q.From)
 	for _, n := range q.From {
-		query.Names = append(query.Names, render.Searchable(n.Display))
+		query.Names = append(query.Names, match.Searchable(n.Display))
 	}
 	query.Authors = by.owners
 	query.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsSpace)

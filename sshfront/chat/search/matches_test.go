@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/fsm/history"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 func TestPhraseIsFoundAcrossMarkup(t *testing.T) {
@@ -28,7 +28,7 @@ func TestMessageMatchesEachOfItsIndexedWords(t *testing.T) {
 	const parts = "*|**|_|`|```|\n| | |a|É|会|:x:|:tm:|:secret:|:white_check_mark:|:|[|](http://b)|[http://b](http://b)|(|)|> |- |\t|（|＊"
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(strings.Split(parts, "|")), 4, 16).Draw(t, "parts"), "")
-		for word := range strings.FieldsSeq(strings.ReplaceAll(render.Searchable(text), "\x00", "")) {
+		for word := range strings.FieldsSeq(strings.ReplaceAll(match.Searchable(text), "\x00", "")) {
 			if q, _ := ParseLiteral(word); !q.matches(&history.Message{Text: text}) {
 				t.Fatalf("%q does not find %q", word, text)
 			}

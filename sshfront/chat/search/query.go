@@ -22,8 +22,8 @@ import (
 	"moniker/fsm/history"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/nick"
-	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/when"
 	"moniker/sshfront/text/words"
 )
@@ -76,7 +76,7 @@ func cutFilter(part string) (name, value string, is bool) {
 		return "", "", false
 	}
 	_, size := utf8.DecodeRuneInString(part[i:])
-	name, value = render.Fold(part[:i]), part[i+size:]
+	name, value = match.Fold(part[:i]), part[i+size:]
 	return name, value, value != "" && slices.Contains([]string{"from", "in", "before", "after", "on"}, name)
 }
 
@@ -121,7 +121,7 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 // CutAllKeyword removes a leading "all", which requests a search of all the user's places, and reports whether it was
 // present.
 func CutAllKeyword(typed string) (rest string, all bool) {
-	if i := strings.IndexFunc(typed, words.IsSpace); i > 0 && render.Fold(typed[:i]) == "all" {
+	if i := strings.IndexFunc(typed, words.IsSpace); i > 0 && match.Fold(typed[:i]) == "all" {
 		return typed[i:], true
 	}
 	return typed, false
@@ -140,7 +140,7 @@ func ParseLiteral(typed string) (Query, error) {
 // an empty term would match every message.
 func (q *Query) addText(typed string) {
 	q.Texts = append(q.Texts, typed)
-	if term := words.CollapseWhitespace(render.Fold(typed)); term != "" {
+	if term := words.CollapseWhitespace(match.Fold(typed)); term != "" {
 		q.Terms = append(q.Terms, term)
 	}
 }
@@ -209,9 +209,9 @@ func (q *Query) matches(m *history.Message) bool {
 	case m.Deleted() || len(q.Terms) == 0:
 		return !m.Deleted()
 	case m.Verbatim:
-		return q.hasTerms(render.SearchableVerbatim(m.Sentence()))
+		return q.hasTerms(match.SearchableVerbatim(m.Sentence()))
 	}
-	return q.hasTerms(render.Searchable(m.Sentence()))
+	return q.hasTerms(match.Searchable(m.Sentence()))
 }
 
 // hasTerms reports whether a folded text contains all terms. A space in a phrase matches any run of whitespace,

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/safe"
 )
 
@@ -62,14 +63,14 @@ func Abridged(dst []byte, style *Style, s Said, mark byte, own bool, footer func
 func (st Style) linesUpToMatch(lines []markup.Line, mentioned bool) []markup.Line {
 	text := joinLines(lines)
 	at, fewest := -1, len(text)
-	for matched := range termMatches(text, st.Words) {
+	for matched := range match.TermMatches(text, st.Words) {
 		if n := countRuns(matched); n > 0 && n < fewest {
 			at, fewest = slices.Index(matched, true), n
 		}
 	}
 	if at < 0 && mentioned {
-		search := MentionSearch{Name: st.Name, Keywords: st.Keywords}
-		for at = range search.allMentions(text, false, nil) {
+		search := match.MentionSearch{Name: st.Name, Keywords: st.Keywords}
+		for at = range search.All(text, false, nil) {
 			break
 		}
 	}

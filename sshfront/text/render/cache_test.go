@@ -194,50 +194,6 @@ func TestCachedMessageAllocatesNothing(t *testing.T) {
 	}
 }
 
-// findFolded skips most offsets as an optimization. The test compares it with a naive search that tries every offset.
-func TestOptimizedFoldedSearchAgreesWithNaiveSearch(t *testing.T) {
-	letters := []string{"k", "K", "\u212a", "i", "I", "\u0130", "ı", "é", "É", " ", ".", "_", "1", "你", "伱", "ｋ", "\xff", "\u0301"}
-	r := rand.New(rand.NewPCG(1, 1))
-	some := func(n int) string {
-		s := ""
-		for range n {
-			s += letters[r.IntN(len(letters))]
-		}
-		return s
-	}
-	found := 0
-	for range 200_000 {
-		text, word := some(r.IntN(12)), some(r.IntN(3))
-		from, to := findFolded(text, word, 0)
-		wantFrom, wantTo := -1, -1
-		for i := range len(text) {
-			if n := loadFoldTable().matchPrefixLen(text[i:], word); n > 0 && (i == 0 || isRuneStart(text, i)) {
-				wantFrom, wantTo = i, i+n
-				break
-			}
-		}
-		if from != wantFrom || to != wantTo {
-			t.Fatalf("%q in %q: %d to %d, want %d to %d", word, text, from, to, wantFrom, wantTo)
-		}
-		if from >= 0 {
-			found++
-		}
-	}
-	if found < 1000 {
-		t.Errorf("only %d names were found", found)
-	}
-}
-
-// isRuneStart reports whether a rune of text starts at i.
-func isRuneStart(text string, i int) bool {
-	for at := range text {
-		if at == i {
-			return true
-		}
-	}
-	return false
-}
-
 func BenchmarkCachedMessage(b *testing.B) {
 	c := NewCache()
 	st := Style{Width: 80, Color: true, CRLF: true, Reader: reader}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 )
 
 // appendFace appends the SGR sequences that enable face f. Syntax highlighting reuses the nickname colours, because
@@ -44,17 +45,19 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 // highlightMatches returns a copy of lines with the user's mentions and the given search words in bold. It does not
 // modify its input, which is shared between users. The cost depends on the length of the lines, not on the number of
 // matches.
-func highlightMatches(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
+func highlightMatches(lines []markup.Line, search match.MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
 	text := joinLines(lines)
 	matched := make([]bool, len(text))
-	for ofTerm := range termMatches(text, words) {
+	for ofTerm := range match.TermMatches(text, words) {
 		for i := range matched {
 			matched[i] = matched[i] || ofTerm[i]
 		}
 	}
-	for from, to := range search.allMentions(text, false, nil) {
-		fillTrue(matched[from:to])
+	for from, to := range search.All(text, false, nil) {
+		for at := from; at < to; at++ {
+			matched[at] = true
+		}
 	}
 	for i := range lines {
 		l := &lines[i]
@@ -65,12 +68,6 @@ func highlightMatches(lines []markup.Line, search MentionSearch, words []string)
 		}
 	}
 	return lines
-}
-
-func fillTrue(b []bool) {
-	for i := range b {
-		b[i] = true
-	}
 }
 
 // applyBoldToRuns returns a copy of runs, split as needed so that byte i is bold wherever bold[i] is true.

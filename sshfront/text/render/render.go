@@ -16,6 +16,7 @@ import (
 
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/safe"
 )
 
@@ -173,7 +174,7 @@ func (st Style) markupLines(text string, mentioned bool) ([]markup.Line, bool) {
 	default:
 		lines = markup.PlainLines(text)
 	}
-	var search MentionSearch
+	var search match.MentionSearch
 	if mentioned {
 		search.Name, search.Keywords = st.Name, st.Keywords
 	}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 )
 
 // shortConversation renders a fixed sample conversation at the given width.
@@ -302,7 +303,7 @@ func BenchmarkMentions(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				(&MentionSearch{Name: name}).In(text, false, nil)
+				(&match.MentionSearch{Name: name}).In(text, false, nil)
 			}
 		})
 	}
@@ -411,11 +412,6 @@ func BenchmarkMessageInChinese(b *testing.B) {
 }
 
 func TestEquivalentSpellingsOfSearchWordAreHighlighted(t *testing.T) {
-	for _, text := range []string{"", "Abc", "CAFE\u0301 ｃａｆé", "ｶﾞｽ ﾊﾟ", "Σοφός", "ﾞ", "e\u0301\u0301x", "각 각", "\xff"} {
-		if got := newFoldedText(text); got.text != Fold(text) {
-			t.Errorf("%q: %q, and %q", text, got.text, Fold(text))
-		}
-	}
 	st := Style{Width: 80, Color: true, Words: []string{"caf\u00e9"}}
 	for _, text := range []string{"caf\u00e9", "CAFE\u0301", "ｃａｆｅ\u0301"} {
 		got := string(Message(nil, st, "", ' ', "bob", -1, "é e\u0301 "+text+"s", "", false))

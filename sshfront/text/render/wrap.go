@@ -8,6 +8,7 @@ import (
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/words"
 )
 
 const (
@@ -69,7 +70,7 @@ func (w *lineWrapper) writeNextSystemLine(line string) {
 		return
 	}
 	w.startRow(max(0, spare))
-	if isASCII(code) { // non-ASCII text may come from a user and contain characters that look like spaces
+	if words.IsASCII(code) { // non-ASCII text may come from a user and contain characters that look like spaces
 		w.dst, w.col = append(w.dst, code...), w.st.Width
 		return
 	}
@@ -163,7 +164,7 @@ func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 // writeWord appends the spaces src[gap:from] and the word src[from:to]. A word that does not fit in the row is split
 // at its line break opportunities.
 func (w *lineWrapper) writeWord(gap, from, to, margin int) {
-	if isASCII(w.src[from:to]) {
+	if words.IsASCII(w.src[from:to]) {
 		w.writeSegment(gap, from, to, margin)
 		return
 	}
@@ -267,7 +268,7 @@ func (w *lineWrapper) startRow(indent int) {
 // side by side instead of combining them. Assuming the worst case keeps a row from overflowing into the first column
 // of the next row, where only server text may start. See canSoftWrap for the one exception.
 func (st Style) maxDisplayWidth(s string) int {
-	if isASCII(s) {
+	if words.IsASCII(s) {
 		return len(s)
 	}
 	_, cells := st.fitPrefix(s, math.MaxInt)
@@ -292,13 +293,4 @@ func (st Style) fitPrefix(s string, limit int) (n, cells int) {
 		n, cells = n+len(v), cells+sum
 	}
 	return n, cells
-}
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
 }

@@ -160,3 +160,13 @@ func closingQuotes(r rune) string {
 func CollapseWhitespace(text string) string {
 	return strings.Join(strings.FieldsFunc(text, IsSpace), " ")
 }
+
+// IsASCII reports whether s has only ASCII characters.
+func IsASCII(s string) bool {
+	for i := range len(s) {
+		if s[i] >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
+}

@@ -15,7 +15,7 @@ import (
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm/archival"
 	"moniker/fsm/wire"
-	"moniker/sshfront/text/render"
+	"moniker/sshfront/text/match"
 )
 
 // pendingChangesFile names the file that holds the changes to apply to the message archive after a restore or
@@ -29,7 +29,7 @@ func archiveOwner(r datadir.Record) string { return cmp.Or(r.ArchiveOwner, r.Clu
 // OpenArchive opens the archive in the data directory f, and applies any changes left pending by a restore or
 // recovery.
 func OpenArchive(f *datadir.Folder, r datadir.Record, log hclog.Logger) (*archive.DB, error) {
-	db, err := archive.Open(f.Dir(), archiveOwner(r), render.Searchable, log)
+	db, err := archive.Open(f.Dir(), archiveOwner(r), match.Searchable, log)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func OpenArchive(f *datadir.Folder, r datadir.Record, log hclog.Logger) (*archiv
 // interrupted recovery is finished, or before it is migrated.
 func openArchiveToInspect(f *datadir.Folder, r datadir.Record) (*archive.DB, error) {
 	if _, err := os.Lstat(f.Path(pendingChangesFile)); errors.Is(err, fs.ErrNotExist) {
-		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), render.Searchable)
+		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), match.Searchable)
 		if !errors.Is(err, archive.ErrNeedsWrite) {
 			return db, err
 		}

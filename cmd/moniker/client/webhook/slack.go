@@ -12,8 +12,8 @@ import (
 	"unicode"
 
 	"moniker/sshfront/text/markup"
+	"moniker/sshfront/text/match"
 	"moniker/sshfront/text/plain"
-	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
 )
 
@@ -278,7 +278,7 @@ func (r *renderer) renderBlock(b object, depth int) string {
 func escapeHereMentions(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if search := (render.MentionSearch{Name: "here", NeedsSign: true}); search.In(line, true, nil) {
+		if search := (match.MentionSearch{Name: "here", NeedsSign: true}); search.In(line, true, nil) {
 			lines[i] = atHere.ReplaceAllString(line, "$1 $2")
 		}
 	}

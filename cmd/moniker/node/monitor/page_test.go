@@ -58,7 +58,7 @@ func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	n := newFakeNode(t)
 	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
-	pageView := statusPageViewFunc(n, func() time.Duration { return 0 })
+	getView := statusPageViewFunc(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
 		n.apply(t, testIncarnation, fsm.Attach{
 			Session: id.Session{Incarnation: testIncarnation, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
@@ -66,12 +66,12 @@ func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 		})
 	}
 	join(1, "alice")
-	v := pageView()
+	v := getView()
 	if !v.NamesHidden || len(v.Names) != 0 {
 		t.Errorf("names without the setting: %+v", v)
 	}
 	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.PageNames, Value: 1})
-	v = pageView()
+	v = getView()
 	if want := (pageNickRow{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
 		t.Errorf("names are %+v, want %+v", v.Names, want)
 	}
@@ -81,7 +81,7 @@ func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	for i := range uint64(maxNicksShown) {
 		join(3+i, fmt.Sprintf("user%03d", i))
 	}
-	v = pageView()
+	v = getView()
 	if len(v.Names) != maxNicksShown || !v.More {
 		t.Errorf("%d names, more: %v", len(v.Names), v.More)
 	}

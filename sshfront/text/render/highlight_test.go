@@ -8,6 +8,14 @@ import (
 	"moniker/sshfront/text/markup"
 )
 
+func TestOnlyMentionsAreBold(t *testing.T) {
+	st := Style{Width: 80, Color: true, Name: "bob"}
+	got := string(Message(nil, st, "", '>', "alice", -1, "请bob看 https://x.example/bob", "", false))
+	if want := "请\x1b[1mbob\x1b[m看 https://x.example/bob\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 func TestPhraseIsHighlightedAcrossMarkupAndLineBreaks(t *testing.T) {
 	bold := regexp.MustCompile(`\x1b\[1m(?:\x1b\[[\d;]+m)*([^\x1b]*)`)
 	for _, text := range []string{"run `make` again", "run  *make*\nagain", "run\n> make\n- again", "run [make](http://x) again"} {
@@ -21,19 +29,5 @@ func TestPhraseIsHighlightedAcrossMarkupAndLineBreaks(t *testing.T) {
 				t.Errorf("%q is bold in %q", got, drawn)
 			}
 		}
-	}
-}
-
-func BenchmarkSearchable(b *testing.B) {
-	for name, text := range map[string]string{
-		"plain":  "Morning. The backup finished at 04:00, and the restore test is green on all three",
-		"names":  "Morning. The job_name finished at 04:00:10, and `restore_test` is green on all three",
-		"markup": "Morning. The backup **finished** at 04:00, and the restore test is green on all three",
-	} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				Searchable(text)
-			}
-		})
 	}
 }

@@ -1,4 +1,4 @@
-package render
+package match
 
 import (
 	"slices"
@@ -96,7 +96,7 @@ func TestMentionSearchYieldsByteRangesOfNicknameInOrder(t *testing.T) {
 	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
 	rapid.Check(t, func(t *rapid.T) {
 		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
-		for from, to := range (&MentionSearch{Name: name}).allMentions(text, false, isTestNickname) {
+		for from, to := range (&MentionSearch{Name: name}).All(text, false, isTestNickname) {
 			if from < end || text[from:to] != name {
 				t.Fatalf("%d to %d of %q, after %d", from, to, text, end)
 			}
@@ -138,14 +138,6 @@ func TestBackticksDoNotHideMentionInVerbatimText(t *testing.T) {
 		if got := (&MentionSearch{Name: "bob"}).In("no target `all'. bob, check `Makefile'", verbatim, nil); got != verbatim {
 			t.Errorf("verbatim %v: %v", verbatim, got)
 		}
-	}
-}
-
-func TestOnlyMentionsAreBold(t *testing.T) {
-	st := Style{Width: 80, Color: true, Name: "bob"}
-	got := string(Message(nil, st, "", '>', "alice", -1, "请bob看 https://x.example/bob", "", false))
-	if want := "请\x1b[1mbob\x1b[m看 https://x.example/bob\n"; !strings.HasSuffix(got, want) {
-		t.Errorf("%q, want %q", got, want)
 	}
 }
 

@@ -1,4 +1,4 @@
-package render
+package match
 
 import (
 	"iter"
@@ -50,7 +50,7 @@ func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 // counts as a mention unless the match is part of a longer nickname. The isPresent callback reports whether such a
 // longer nickname exists, and may be nil.
 func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer string) bool) bool {
-	for range s.allMentions(text, verbatim, isPresent) {
+	for range s.All(text, verbatim, isPresent) {
 		return true
 	}
 	return false
@@ -58,9 +58,9 @@ func (s *MentionSearch) In(text string, verbatim bool, isPresent func(longer str
 
 func (s *MentionSearch) isOverBudget() bool { return s.examined > maxExaminedBytes }
 
-// allMentions yields the byte range of each mention in text. It yields matches of the user's nicknames first, and
+// All yields the byte range of each mention in text. It yields matches of the user's nicknames first, and
 // then matches of the user's keywords. Searching for one nickname or keyword takes time linear in the length of text.
-func (s *MentionSearch) allMentions(text string, verbatim bool, isPresent func(string) bool) iter.Seq2[int, int] {
+func (s *MentionSearch) All(text string, verbatim bool, isPresent func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
 		more := s.yieldNicknameMentions(s.Name, text, verbatim, isPresent, yield)
 		for name, rest := "", s.OtherNames; more && rest != ""; {

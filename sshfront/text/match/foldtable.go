@@ -1,4 +1,4 @@
-package render
+package match
 
 import (
 	_ "embed"

@@ -1,10 +1,12 @@
-package render
+package match
 
 import (
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"moniker/sshfront/text/words"
 )
 
 // Fold normalizes s for matching searches, mentions and keywords. It removes differences in case, width, ligatures,
@@ -15,7 +17,7 @@ import (
 // All spellings of a nickname fold to the same string. Nicknames of different users, such as José and Jose, may also
 // fold to the same string. Text that consists only of ignored characters folds to "".
 func Fold(s string) string {
-	if isASCII(s) {
+	if words.IsASCII(s) {
 		return strings.ToLower(s)
 	}
 	var b strings.Builder
@@ -109,7 +111,9 @@ func (s *foldedText) markMatches(bold []bool, word string) {
 		// matches
 		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] {
 			start, end := s.originalRange(from, i)
-			fillTrue(bold[start:end])
+			for at := start; at < end; at++ {
+				bold[at] = true
+			}
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package render
+package match
 
 import (
 	"iter"
@@ -30,9 +30,9 @@ func SearchableVerbatim(text string) string {
 
 const versionSeparator = " \x00 "
 
-// termMatches yields, for each search term, which bytes of a displayed text belong to its matches. A match may span
+// TermMatches yields, for each search term, which bytes of a displayed text belong to its matches. A match may span
 // markup and line breaks. The slice is reused for the next term.
-func termMatches(text string, terms []string) iter.Seq[[]bool] {
+func TermMatches(text string, terms []string) iter.Seq[[]bool] {
 	return func(yield func([]bool) bool) {
 		if len(terms) == 0 {
 			return
