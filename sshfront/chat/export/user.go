@@ -5,8 +5,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/terminal/queue"
 )
 
 // userRecord is the first line of a user's export.
@@ -71,7 +71,11 @@ func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
 		p.Rooms = append(p.Rooms, membershipRecord{place, record.Time(m.Wall), m.Operator, own.Notify(place).String()})
 	}
 	for _, d := range s.Drafts().All(who) {
-		p.Drafts = append(p.Drafts, queue.Texts(queue.Decode(d, id.Event{}).Lines))
+		var lines []string
+		for _, stored := range d.Lines {
+			lines = append(lines, chat.DecodeDraftLine(stored).Text)
+		}
+		p.Drafts = append(p.Drafts, lines)
 	}
 	return p, known
 }

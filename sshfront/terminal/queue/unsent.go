@@ -1,11 +1,9 @@
 package queue
 
 import (
-	"strings"
-
 	"moniker/fsm/draft"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/record"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 )
 
@@ -65,46 +63,23 @@ func isMessageCommand(text string) bool {
 // mayBeAstray reports whether the line is held for its audience, or will be when it is entered.
 func (u Unsent) mayBeAstray() bool { return u.Audience.Astray || u.Audience.unseen&ofPlace != 0 }
 
-// The cluster stores a draft line as text. A line with more to say begins with flags, the ID of its selected message
-// and a space. Each flag is one of two characters that users cannot type. The flags mean an edit, a private room, a
-// held line and a line that is astray. A stored draft may have fewer flags, and the missing ones are off.
-const (
-	flagOff = "\x01"
-	flagOn  = "\x02"
-)
-
 // Encode returns the line as the cluster stores it.
 func (u Unsent) Encode() string {
-	head := ""
-	for _, on := range []bool{u.Target.Whole, !u.Target.PrivateRoom.IsZero(), u.Held || u.mayBeAstray(), u.mayBeAstray()} {
-		if on {
-			head += flagOn
-		} else {
-			head += flagOff
-		}
-	}
-	head += record.ID(u.Target.Pick).String()
-	if strings.Trim(head, flagOff) == "" || len(head)+len(u.Text) >= draft.MaxBytes {
-		return u.Text
-	}
-	return head + " " + u.Text
+	return chat.DraftLine{
+		Text: u.Text, Pick: u.Target.Pick, IsEdit: u.Target.Whole, InPrivateRoom: !u.Target.PrivateRoom.IsZero(),
+		Held: u.Held || u.mayBeAstray(), Astray: u.mayBeAstray(),
+	}.Encode()
 }
 
 // Decode returns a draft that the cluster has stored. joined is the event at which the user joined its room.
 func Decode(saved draft.Draft, joined id.Event) Draft {
 	d := Draft{Place: saved.Place, Joined: joined}
 	for _, stored := range saved.Lines {
-		u := Unsent{Text: stored, Target: slash.Target{Shown: id.Event{Index: saved.Kept}}, wasSaved: true}
-		head, text, _ := strings.Cut(stored, " ")
-		pick := strings.TrimLeft(head, flagOff+flagOn)
-		isOn := func(i int) bool { return i < len(head) && head[i] == flagOn[0] }
-		if pick != head && (*record.ID)(&u.Target.Pick).UnmarshalText([]byte(pick)) == nil {
-			u.Text = text
-			u.Target.Whole = isOn(0)
-			if isOn(1) {
-				u.Target.PrivateRoom = joined
-			}
-			u.Held, u.Audience.Astray = isOn(2), isOn(3)
+		l := chat.DecodeDraftLine(stored)
+		u := Unsent{Text: l.Text, Held: l.Held, Audience: Audience{Astray: l.Astray}, wasSaved: true}
+		u.Target = chat.Target{Shown: id.Event{Index: saved.Kept}, Pick: l.Pick, Whole: l.IsEdit}
+		if l.InPrivateRoom {
+			u.Target.PrivateRoom = joined
 		}
 		d.Lines = append(d.Lines, u)
 	}
