@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -113,9 +114,9 @@ type Config struct {
 	// come from package cluster. If FetchHostKeys is nil, this node's keys are assumed to be the newest.
 	FetchHostKeys func(context.Context) error
 
-	Repairer  Repairer              // if nil, the `archive` commands fail
-	Spool     func() (Spool, error) // creates a temporary file; required if Repairer is set
-	Ancestors func() []string       // returns the audit entries of past restores and recoveries, which the audit log may have dropped; required if Repairer is set
+	Repairer  Repairer                     // if nil, the `archive` commands fail
+	Spool     func() (backup.Spool, error) // creates a temporary file; required if Repairer is set
+	Ancestors func() []string              // returns the audit entries of past restores and recoveries, which the audit log may have dropped; required if Repairer is set
 }
 
 // Validate returns an error if a required field is missing.

@@ -60,7 +60,7 @@ func (r *fakeRepairer) Import(_ context.Context, has archival.Coverage, read fun
 	})
 }
 
-type diskFullSpool struct{ Spool }
+type diskFullSpool struct{ backup.Spool }
 
 func (diskFullSpool) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
@@ -70,7 +70,7 @@ func (r *fakeRepairer) runAndExpect(line string, stdin []byte, exit int, texts .
 	config := r.config()
 	config.Repairer = r
 	config.Ancestors = func() []string { return nil }
-	config.Spool = func() (Spool, error) {
+	config.Spool = func() (backup.Spool, error) {
 		file, err := os.CreateTemp(r.t.TempDir(), "")
 		if r.diskFull {
 			return diskFullSpool{file}, err

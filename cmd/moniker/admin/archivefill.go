@@ -22,12 +22,6 @@ import (
 	"moniker/sshfront/text/safe"
 )
 
-// Spool is a temporary file. Close deletes it.
-type Spool interface {
-	io.ReadWriteSeeker
-	io.Closer
-}
-
 const fillOverSSHExample = "ssh -T HOST admin archive fill < FILE"
 
 func (c *call) archiveFillCommand() *cobra.Command {

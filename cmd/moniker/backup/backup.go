@@ -343,3 +343,9 @@ func ignoreEOF(err error) error {
 	}
 	return err
 }
+
+// Spool is a temporary file for an uploaded backup. Close deletes it.
+type Spool interface {
+	io.ReadWriteSeeker
+	io.Closer
+}
