@@ -3,12 +3,17 @@ package chat
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"golang.org/x/text/width"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/text/amount"
+	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
 )
 
@@ -94,4 +99,26 @@ func RemovedKeyWarnings(l lang.Lang, st *fsm.State, who id.Identity) (warnings [
 		}
 	}
 	return warnings
+}
+
+// ParseRetention parses a room's retention period, which is a duration, "nothing" or "default". The result is encoded as in
+// room.Room. The error is a user-facing sentence.
+func ParseRetention(typed string, cluster fsm.Retention) (id.Duration, error) {
+	word := strings.ToLower(width.Fold.String(typed))
+	duration, err := amount.Age(typed)
+	_, notSwitch := amount.Switch(typed)
+	switch period := fsmtime.FromDuration(duration); {
+	case word == "nothing":
+		return room.KeepsNothing, nil
+	case word == "default", duration == amount.Forever && cluster.Age == 0:
+		return 0, nil
+	case notSwitch == nil: // "off" and "0" could mean either no retention or no limit
+		return 0, lang.New("%.40s is not clear. Write a duration such as 30d, nothing, or default.", typed)
+	case err != nil:
+		return 0, lang.New("%v, or nothing, or default.", err)
+	case period == 0 || !cluster.Allows(period):
+		return 0, lang.New("A room can keep messages for %s to %s.", texts.DurationAsTyped(fsm.MinKeeps), texts.DurationAsTyped(cluster.Longest()))
+	default:
+		return period, nil
+	}
 }

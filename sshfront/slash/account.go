@@ -109,7 +109,7 @@ func runNick(c Call) Outcome {
 	}
 	n, err := c.actor().ParseNickToClaim(c.Args)
 	if err != nil {
-		return refuse(WhyNot(c.Lang, err))
+		return refuse(c.Lang.Error(err))
 	}
 	if n.Display == c.Nick.Display {
 		return c.refusef("You are already %s. To change your nickname: /nick NAME", n.Display)

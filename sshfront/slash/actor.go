@@ -3,6 +3,7 @@ package slash
 import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/keycode"
 	"moniker/sshfront/chat/texts"
 )
 
@@ -59,3 +60,6 @@ func (c Call) readPositionFunc() func(place string) id.Event {
 	}
 	return c.Seen
 }
+
+// OpenCode searches text for a "/key add" code that is still valid.
+func OpenCode(c Call, text string) (keycode.Code, bool) { return c.actor().FindPendingKeyCode(text) }

@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/slash"
 	"moniker/sshfront/text/nick"
 )
 
@@ -215,7 +214,7 @@ func TestLookAlikesOfNamesStoredByOldReleaseAreRefused(t *testing.T) {
 			if got := [2]fsm.Code{h.logIn(mallory, typed), h.logIn(mallory, "坏"+typed)}; got != [2]fsm.Code{fsm.Taken, fsm.Unwanted} {
 				t.Errorf("%s after %s: %v", typed, old, got)
 			}
-			join := slash.JoinOrMake(func(f func(*fsm.State)) { f(h.s) }, "#"+typed)
+			join := chat.JoinOrCreateCommand(func(f func(*fsm.State)) { f(h.s) }, "#"+typed)
 			if code := h.applyCommand(join.By(sessionID(1), token)).Code; (code == fsm.Alike) == (typed == old) {
 				t.Errorf("#%s after #%s: %s", typed, old, code)
 			}

@@ -68,7 +68,7 @@ func TestConfusableNameErrorShowsDifferingCharacter(t *testing.T) {
 	for _, c := range []struct{ typed, other, want string }{
 		{"", "#s\u0435cret", ""}, {"e\u0301a", "ea", " (your mark is U+0301)"}, {"a1ice", "alice", ""},
 	} {
-		if got := Unlike(c.typed, c.other); got != c.want {
+		if got := texts.LookAlikeHint(lang.English, c.typed, c.other); got != c.want {
 			t.Errorf("%q and %q: %q", c.typed, c.other, got)
 		}
 	}

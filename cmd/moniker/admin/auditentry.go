@@ -14,8 +14,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/pubkey"
-	"moniker/sshfront/slash"
 	"moniker/sshfront/text/plain"
 	"moniker/sshfront/text/safe"
 	"moniker/transport"
@@ -144,7 +144,7 @@ const omissionMark = "..."
 // fallback if text contains a private key or a valid code for adding a key to a user.
 func (c *call) sanitizeForAudit(text, fallback string, limit int) string {
 	text = safe.Line(text)
-	if _, open := slash.OpenCode(slash.Call{View: c.node.View}, text); open || pubkey.HasPrivate(text) {
+	if _, open := (chat.Actor{View: c.node.View}).FindPendingKeyCode(text); open || pubkey.HasPrivate(text) {
 		return fallback
 	}
 	return truncateBytes(transport.HideSecrets(text), limit)

@@ -19,8 +19,9 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/export"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
 )
@@ -55,7 +56,7 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 		return err
 	}
 	if onlyRoom != "" {
-		if onlyRoom, err = slash.Room(onlyRoom); err != nil {
+		if onlyRoom, err = chat.ParseRoom(onlyRoom); err != nil {
 			return cli.Failf("", "%s", err)
 		}
 	}
@@ -231,9 +232,9 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 			addresses = len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
-			emptied = slash.EmptiedBy(s, all[0])
-			remaining = slash.RemovedKeyWarnings(s, all[0])
-			ofOthers = slash.ErasedWith(s, all)
+			emptied = chat.RoomsErasedOnLeave(s, all[0])
+			remaining = chat.RemovedKeyWarnings(lang.English, s, all[0])
+			ofOthers = chat.CollateralErasureQueries(s, all)
 		}
 	})
 	switch {
@@ -300,7 +301,7 @@ func (c *call) roomDeleteCommand() *cobra.Command {
 }
 
 func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error {
-	name, err := slash.Room(arg)
+	name, err := chat.ParseRoom(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}

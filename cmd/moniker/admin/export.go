@@ -13,8 +13,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/export"
-	"moniker/sshfront/slash"
 	"moniker/sshfront/text/render"
 )
 
@@ -72,7 +72,7 @@ func (c *call) readStateAudited(ctx context.Context, gather func(*fsm.State)) er
 }
 
 func (c *call) runRoomExport(cmd *cobra.Command, arg string, x export.Export) error {
-	name, err := slash.Room(arg)
+	name, err := chat.ParseRoom(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}

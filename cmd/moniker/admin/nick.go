@@ -15,8 +15,10 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/nick"
 )
 
@@ -216,7 +218,8 @@ type nickLookup struct {
 // lookupNick looks up a nickname given by an operator. A lookalike nickname is reported but never matched, because it
 // belongs to another user.
 func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
-	owned, last := slash.Owners(s, lease.Nick(requested))
+	owned, _ := lookup.Owner(s, lease.Nick(requested))
+	last, _ := lookup.LastOwner(s, requested.Key)
 	if owned.Key == requested.Key {
 		return nickLookup{requested: requested, Status: owned, lastOwner: owned.Owner, lastNick: owned.Display}
 	}
@@ -227,7 +230,7 @@ func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
 func (n nickLookup) notInUseError() error {
 	hint := nickListHint
 	if n.similar != "" {
-		hint = n.similar + slash.Unlike(n.requested.Display, n.similar) + " looks similar, but is another nickname.\n" + hint
+		hint = n.similar + texts.LookAlikeHint(lang.English, n.requested.Display, n.similar) + " looks similar, but is another nickname.\n" + hint
 	}
 	return cli.Failf(hint, "no user has the nickname %s.", n.requested.Display)
 }

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/text/nick"
 	"moniker/sshfront/text/render"
 )
@@ -96,7 +96,7 @@ func (c *call) runNickRename(cmd *cobra.Command, args []string) error {
 	var conflict lease.Status
 	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, from)
-		to = nick.Name(slash.Comparable(s, before.Owner, to))
+		to = nick.Name(chat.WithCompatibleSkeletons(s, before.Owner, to))
 		conflict, _ = s.Lease().Rival(lease.Nick(to), before.Owner)
 	}); err != nil {
 		return err
@@ -158,7 +158,7 @@ func (c *call) runNickReserve(cmd *cobra.Command, args []string) error {
 		ends = describeRegistrationExpiry(s, n.Key)
 		owner = key.In(s).Own()
 		person, _ := s.Keys().Who(owner.First())
-		n = nick.Name(slash.Comparable(s, person, n))
+		n = nick.Name(chat.WithCompatibleSkeletons(s, person, n))
 		conflict, _ = s.Lease().Rival(lease.Nick(n), person)
 	}); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/text/render"
 )
 
@@ -32,7 +32,7 @@ func (c *call) roomRetentionCommand() *cobra.Command {
 }
 
 func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
-	name, err := slash.Room(args[0])
+	name, err := chat.ParseRoom(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
@@ -45,7 +45,7 @@ func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 	}); err != nil {
 		return err
 	}
-	period, err := slash.Keeps(args[1], cluster)
+	period, err := chat.ParseRetention(args[1], cluster)
 	switch {
 	case err != nil:
 		return &cli.Error{Exit: cli.Usage, What: err.Error()}

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/text/render"
 )
 
@@ -44,7 +44,7 @@ func (c *call) ageLimitImpact(ctx context.Context, scope archival.Span, period i
 	if !q.Everywhere {
 		q.Spans = []archival.Span{scope}
 	}
-	c.node.View(func(s *fsm.State) { q.Until = slash.Cutoff(s.Clock(), period) })
+	c.node.View(func(s *fsm.State) { q.Until = chat.RetentionCutoff(s.Clock(), period) })
 	if q.Until != 0 {
 		e.detail = ", those from before " + timestamp(q.Until).time().Format("2006-01-02 15:04") + " UTC"
 	}

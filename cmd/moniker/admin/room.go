@@ -20,8 +20,8 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/slash"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
 )
@@ -176,7 +176,7 @@ type roomMemberJSON struct {
 const membersPerLock = 500
 
 func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
-	name, err := slash.Room(args[0])
+	name, err := chat.ParseRoom(args[0])
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
@@ -196,7 +196,7 @@ func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
 	if archived, err := c.archiveUsageByRoom(cmd.Context()); err == nil {
 		r.setArchiveUsage(archived[name])
 	}
-	readers := slash.RoomReaders(c.node.View, name)
+	readers := chat.RoomReaders(c.node.View, name)
 	r.People = slices.Grow(r.People, len(readers)) // preallocate to avoid growing the slice under the lock
 	for batch := range slices.Chunk(readers, membersPerLock) {
 		c.node.View(func(s *fsm.State) { r.addReaders(s, batch) })

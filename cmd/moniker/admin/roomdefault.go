@@ -11,7 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/room"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 )
 
 func (c *call) roomDefaultCommand() *cobra.Command {
@@ -28,7 +28,7 @@ func (c *call) roomDefaultCommand() *cobra.Command {
 }
 
 func (c *call) runRoomDefault(ctx context.Context, arg string, on bool) error {
-	name, err := slash.Room(arg)
+	name, err := chat.ParseRoom(arg)
 	if err != nil {
 		return cli.Failf("", "%s", err)
 	}
@@ -45,7 +45,7 @@ func (c *call) runRoomDefault(ctx context.Context, arg string, on bool) error {
 			return err
 		}
 	}
-	answer, err := c.submit(ctx, fsm.SetDefaultRoom{Room: name, Skeletons: slash.JoinOrMake(c.node.View, name).Skeletons, On: on, By: c.Who})
+	answer, err := c.submit(ctx, fsm.SetDefaultRoom{Room: name, Skeletons: chat.JoinOrCreateCommand(c.node.View, name).Skeletons, On: on, By: c.Who})
 	if err != nil {
 		return err
 	}

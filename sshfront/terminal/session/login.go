@@ -106,7 +106,7 @@ func (l *loginFlow) claimTypedNick(typed string) {
 	}
 	if err != nil {
 		l.pendingConfirmation = chat.AsRefusal(err).ConfirmationKey
-		l.screen.ShowRefusal(slash.WhyNot(l.screen.Prefs.Lang, err))
+		l.screen.ShowRefusal(l.screen.Prefs.Lang.Error(err))
 		l.promptForNick(lease.Nick{})
 		return
 	}

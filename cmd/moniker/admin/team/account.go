@@ -8,8 +8,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/pubkey"
-	"moniker/sshfront/slash"
 	"moniker/sshfront/text/nick"
 )
 
@@ -44,7 +44,7 @@ func findAccounts(s *fsm.State, users []*User) []account {
 	for _, c := range claims {
 		if c.by.identity == "" && !taken[c.identity] {
 			c.by.identity, taken[c.identity] = c.identity, true
-			c.by.name = slash.Comparable(s, c.identity, nick.Name(c.by.name))
+			c.by.name = chat.WithCompatibleSkeletons(s, c.identity, nick.Name(c.by.name))
 		}
 	}
 	return all

@@ -19,8 +19,8 @@ import (
 	"moniker/cmd/moniker/client/sshclient"
 	"moniker/cmd/moniker/client/webhook"
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/slash"
 	"moniker/transport"
 )
 
@@ -47,7 +47,7 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 			}
 		}
 		for i, typed := range h.rooms {
-			if h.rooms[i], err = slash.Room(strings.TrimSpace(typed)); err != nil {
+			if h.rooms[i], err = chat.ParseRoom(strings.TrimSpace(typed)); err != nil {
 				return cli.UsageErrorf(cmd, "--room %q: %v", typed, err)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/ergochat/irc-go/ircmsg"
 
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/slash"
 )
 
 // lookUpRoom fetches a room's details from the cluster. It returns the zero Place if the user can see no such room.
@@ -234,7 +234,7 @@ func (s *session) handlePart(l line) {
 // leaveChannel leaves a room. If a PART is refused, it rejoins the client to the channel, because the client may have
 // closed the window without waiting for the reply.
 func (s *session) leaveChannel(l line, channel string) {
-	if room, err := slash.Room(channel); err == nil {
+	if room, err := chat.ParseRoom(channel); err == nil {
 		channel = room
 	}
 	r, typed := client.Request{Do: "leave", Room: channel}, l.Command == "MONIKER"

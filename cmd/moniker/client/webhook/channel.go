@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 )
 
 // queryTimeout limits the query for the rooms, and a post that reaches it is lost. It outlasts the move from a hung node
@@ -49,7 +49,7 @@ func newRoomChooser(c Client, rooms []string) *roomChooser {
 // name such as #general. It is an error if it may instead be the misspelled name of a private room.
 func (c *roomChooser) choose(channel string) (string, error) {
 	channel = strings.TrimSpace(channel)
-	room, _ := slash.Room(channel)
+	room, _ := chat.ParseRoom(channel)
 	switch {
 	case strings.ContainsAny(channel, "@＠"):
 		return "", errUserChannel

@@ -44,7 +44,7 @@ type Handler struct {
 	bodies      *bodyReader
 }
 
-// New returns a Handler for the path /<secret>. The rooms must be normalized with slash.Room, and the first is the
+// New returns a Handler for the path /<secret>. The rooms must be normalized with chat.ParseRoom, and the first is the
 // default. The hello argument is the client's first event. Refusals are logged to errs.
 func New(c Client, hello client.Event, secret string, rooms []string, errs io.Writer) *Handler {
 	h := &Handler{pathHash: hashPath("/" + secret), chooser: newRoomChooser(c, rooms), workers: map[string]*roomWorker{}, log: log.New(errs, "", 0)}
