@@ -73,8 +73,8 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	}
-	c := slash.CallOf(actor)
-	c.Warned = cmp.Or(j.confirmationKey, j.state.confirmation.key) // the only confirmation that applies to a bot is the /forget code
+	c := slash.Call{Actor: actor}
+	c.PendingConfirmation = cmp.Or(j.confirmationKey, j.state.confirmation.key) // the only confirmation that applies to a bot is the /forget code
 	c.Now = j.user.Client().Now()
 	c.Clock = actor.FormatDayAndTime
 	c.Leader = j.host.Health().Leader

@@ -128,7 +128,7 @@ func (a Actor) lastDirectMessageAuthor() (writer User, found bool) {
 	if !a.Target.Shown.IsZero() {
 		q.Before = a.Target.Shown.Next()
 	}
-	row, found := a.historyReader().First(q)
+	row, found := a.HistoryReader().First(q)
 	return User{row.From, row.Nick}, found
 }
 
@@ -216,7 +216,7 @@ func (a Actor) findConflictingMessage(c MessageSelector, chosen id.Event) (archi
 	matches := a.selectorFilter(c)
 	isConflict := func(r *archival.Row) bool { return r.Place != a.Place && !r.Deleted() && matches(&r.Message) }
 	if lowest.IsZero() && !chosen.IsZero() && c.Author == a.Who && a.Kind.IsTerminal() { // an earlier login may still be on the screen
-		return a.historyReader().First(chathistory.Query{Everywhere: true, After: chosen, Match: isConflict})
+		return a.HistoryReader().First(chathistory.Query{Everywhere: true, After: chosen, Match: isConflict})
 	}
 	if lowest.IsZero() || lowest == chosen {
 		return archival.Row{}, false
@@ -234,7 +234,7 @@ func (a Actor) findConflictingMessage(c MessageSelector, chosen id.Event) (archi
 		return r.To != "" || (r.From == a.Who && a.Seen != nil && !r.ID.After(a.Seen(r.Place)))
 	}
 	match := func(r *archival.Row) bool { return isConflict(r) && onScreen(r) }
-	if newer, found := a.historyReader().First(chathistory.Query{Everywhere: true, After: chosen, Match: match}); found {
+	if newer, found := a.HistoryReader().First(chathistory.Query{Everywhere: true, After: chosen, Match: match}); found {
 		return newer, true
 	}
 	return row, false

@@ -34,7 +34,7 @@ func (a Actor) FindPendingKeyCode(text string) (keycode.Code, bool) {
 // know.
 func (a Actor) mayHavePendingKeyCodes() bool {
 	open := fsm.Query(a.View, func(st *fsm.State) bool { return st.Keys().Codes() > 0 })
-	return open || a.Stale
+	return open || a.Trouble != ""
 }
 
 // mayBeMistypedKeyCode reports whether a human may have entered text as a valid /key add code with a typo. Other users

@@ -151,7 +151,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 		names = len(st.Lease().Owned(a.Who))
 		closed = st.Settings().Get(setting.Allowlist) == 1 || st.Settings().Get(setting.Registered) == 1
 	})
-	messages := formatMessageCount(a.historyReader().Count(archival.Query{Everywhere: true}.From(all...)))
+	messages := formatMessageCount(a.HistoryReader().Count(archival.Query{Everywhere: true}.From(all...)))
 	text = a.Lang.Text("This permanently erases you: %s, %s, your preferences and reactions, and your DMs with both sides. Your nicknames become free.",
 		lang.Count(names, "nickname"), messages) + "\n" + texts.ErasureDeadlineNotice(a.Lang, a.View)
 	if len(emptied) > 0 {

@@ -48,7 +48,7 @@ func redeem(code keycode.Code) action {
 // claimWhileCutOff claims a nickname on a node that cannot know whether a /key add code is pending.
 func claimWhileCutOff(nick string) action {
 	return func(a Actor) error {
-		a.Stale = true
+		a.Trouble = "n1 has no majority"
 		return a.ConfirmNickIsNotKeyCode(testNick(nick))
 	}
 }

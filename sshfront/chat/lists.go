@@ -164,9 +164,9 @@ func InvitedBy(st *fsm.State, name string, who id.Identity) (by string, invited 
 // nil. The optional shown callback returns the last event that the caller has displayed in a place.
 func (a Actor) CountUnread(shown func(place string) id.Event, wanted func(place string) bool) map[string]mention.Count {
 	if wanted == nil {
-		return mention.CountUnread(a.historyReader(), a.Nick.Display, shown)
+		return mention.CountUnread(a.HistoryReader(), a.Nick.Display, shown)
 	}
-	return mention.CountUnreadIn(a.historyReader(), a.Nick.Display, shown, wanted)
+	return mention.CountUnreadIn(a.HistoryReader(), a.Nick.Display, shown, wanted)
 }
 
 // ConnectedMembers returns the nicknames of a room's connected members, sorted by key. For a large room it iterates

@@ -58,7 +58,7 @@ func RetentionCutoff(now id.Wall, retention id.Duration) id.Wall {
 func (a Actor) countRoomMessages(until id.Wall, name string) (n int, exact bool) {
 	var r room.Room
 	a.View(func(st *fsm.State) { r, _ = st.Rooms().Room(name) })
-	return a.historyReader().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
+	return a.HistoryReader().Count(archival.Query{Spans: []archival.Span{{Place: name, After: r.Made}}, Until: until})
 }
 
 // countOtherUsersMessagesToErase counts the messages of other users that would be erased together with the given
@@ -66,7 +66,7 @@ func (a Actor) countRoomMessages(until id.Wall, name string) (n int, exact bool)
 func (a Actor) countOtherUsersMessagesToErase(identities []id.Identity) (n int, exact bool) {
 	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return CollateralErasureQueries(st, identities) })
 	for _, q := range queries {
-		more, exact := a.historyReader().Count(q)
+		more, exact := a.HistoryReader().Count(q)
 		n += more
 		if !exact {
 			return n, false

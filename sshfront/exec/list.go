@@ -189,7 +189,7 @@ func (c command) whois() int {
 		return c.refuse("%v", err)
 	}
 	actor.Lang = lang.English // the output is data, which is never translated
-	_, err = fmt.Fprintln(c.Out, slash.Describe(slash.CallOf(actor), owned))
+	_, err = fmt.Fprintln(c.Out, slash.Describe(slash.Call{Actor: actor}, owned))
 	return c.exitStatusAfterWrite(err)
 }
 

@@ -39,14 +39,14 @@ func accountCommands() []Command {
 			Help: "mark yourself as away until /back, with TEXT as the reason. It is shown in /names, in /whois and to users who " +
 				"write to you or mention you. Sending messages does not end it. After {idle.away} without typing on any terminal you are " +
 				"away automatically, until you type again",
-			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().SetAway(c.Args)) },
+			Run:      func(c Call) Outcome { return c.toOutcome(c.SetAway(c.Args)) },
 			Also:     []string{"afk", "brb"},
 			Synonyms: []string{"gone", "status"},
 		},
 		{
 			Name:     "back",
 			Help:     "show that you are not away any more",
-			Run:      func(c Call) Outcome { return c.toOutcome(c.actor().ClearAway()) },
+			Run:      func(c Call) Outcome { return c.toOutcome(c.ClearAway()) },
 			Synonyms: []string{"unaway"},
 		},
 		{
@@ -55,13 +55,13 @@ func accountCommands() []Command {
 				"can send you direct messages while you are offline",
 			HelpIfRegistering: "reserve your nickname for {registration.ttl} after you last used it. This server does that when " +
 				"you log in or change your nickname, unless you are a guest or have nearly {limit.names} nicknames",
-			Run: func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(true)) },
+			Run: func(c Call) Outcome { return c.toOutcome(c.SetRegistration(true)) },
 		},
 		{
 			Name: "unregister", helpMentionsExpiry: true, isUseless: isOnTeamServer,
 			Help:              "end the registration of your nickname. It is then kept for {lease.grace} after you leave",
 			HelpIfRegistering: "end the registration of your nickname until your next login. It is then kept for {lease.grace} after you leave",
-			Run:               func(c Call) Outcome { return c.toOutcome(c.actor().SetRegistration(false)) },
+			Run:               func(c Call) Outcome { return c.toOutcome(c.SetRegistration(false)) },
 		},
 		{
 			Name: "release", Usage: "[NAME]", helpMentionsExpiry: true, isUseless: isOnTeamServer,
@@ -107,14 +107,14 @@ func runNick(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}
-	n, err := c.actor().ParseNickToClaim(c.Args)
+	n, err := c.ParseNickToClaim(c.Args)
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
 	if n.Display == c.Nick.Display {
 		return c.refusef("You are already %s. To change your nickname: /nick NAME", n.Display)
 	}
-	if err := c.actor().ConfirmNickIsNotKeyCode(n); err != nil {
+	if err := c.ConfirmNickIsNotKeyCode(n); err != nil {
 		return c.errorOutcome(err)
 	}
 	return Outcome{Take: &n}
@@ -131,10 +131,10 @@ func isOnTeamServer(c Call) bool {
 }
 
 func runRelease(c Call) Outcome {
-	if c.Args == "" && !c.actor().HasTeamName() {
+	if c.Args == "" && !c.HasTeamName() {
 		return Outcome{Quit: true, GiveUp: true}
 	}
-	return c.toOutcome(c.actor().ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
+	return c.toOutcome(c.ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
 }
 
 // completeUnusedName returns the tab completions among the user's own nicknames that no session is using.

@@ -31,8 +31,8 @@ func runEdit(c Call) Outcome {
 	}
 	m, err := findOwnMessage(c, n, false)
 	if times != 0 && n == 0 && !c.Target.Picked() {
-		m, err = c.actor().ResolveMessage(chat.MessageSelector{N: 1, Author: c.Who, Contains: oldText, TooFewText: func(int) *lang.Phrase {
-			return lang.New("No message of yours in %s contains that: %s", c.actor().PlaceTitle(), texts.Shorten(oldText))
+		m, err = c.ResolveMessage(chat.MessageSelector{N: 1, Author: c.Who, Contains: oldText, TooFewText: func(int) *lang.Phrase {
+			return lang.New("No message of yours in %s contains that: %s", c.PlaceTitle(), texts.Shorten(oldText))
 		}})
 	}
 	if err != nil {
@@ -53,7 +53,7 @@ func runEdit(c Call) Outcome {
 			return c.refusef("Nothing would be left of the message. To delete it: /delete")
 		}
 	}
-	change, err := c.actor().Edit(m.ID, text)
+	change, err := c.Edit(m.ID, text)
 	if n > 0 && c.Kind.CanConfirm() { // The number may have been meant as text, so the user may need the old message back.
 		change.Note = withReplacedText(c, m.Text, change.Note)
 	}
@@ -109,7 +109,7 @@ func (l Line) FillsPrompt() bool {
 func runDelete(c Call) Outcome {
 	args, n := c.words, 0
 	if len(args) == 2 && strings.EqualFold(args[1], "all") {
-		return c.toOutcome(c.actor().DeleteAll(args[0]))
+		return c.toOutcome(c.DeleteAll(args[0]))
 	}
 	if parseHitNumber(c.Args) > 0 {
 		return deleteSearchHit(c, parseHitNumber(c.Args))
@@ -121,9 +121,9 @@ func runDelete(c Call) Outcome {
 	var err error
 	switch {
 	case c.Args == "" && c.Target.Picked():
-		m, err = c.actor().SelectedMessage()
+		m, err = c.SelectedMessage()
 		if err == nil && m.From != c.Who {
-			err = c.actor().CheckOperator()
+			err = c.CheckOperator()
 		}
 	case len(args) == 0:
 		m, err = findOwnMessage(c, n, false)
@@ -141,7 +141,7 @@ func runDelete(c Call) Outcome {
 		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]",
 			n, texts.Shorten(m.Text), n)
 	}
-	return deletionOutcome(c, c.actor().DeleteRecent(m.ID), m)
+	return deletionOutcome(c, c.DeleteRecent(m.ID), m)
 }
 
 // deletionOutcome returns the outcome of a change that deletes m. On a screen, the response quotes the start of m. It
@@ -151,7 +151,7 @@ func deletionOutcome(c Call, change chat.Change, m history.Message) Outcome {
 		return c.toOutcome(change, nil)
 	}
 	text := m.Text
-	switch own := c.actor().Profile(); {
+	switch own := c.Profile(); {
 	case own.Ignoring(m.From):
 		text = c.Lang.Text("(a user whom you ignore)")
 	case m.From != c.Who:
@@ -180,7 +180,7 @@ func searchHitID(c Call, n int) (at id.Event) {
 // isAmbiguousWithSearchHit reports whether the number n has two possible meanings: the nth last message, which is m,
 // or hit n of a search that the user was just shown.
 func isAmbiguousWithSearchHit(c Call, n int, m history.Message) bool {
-	return c.Kind.HasPrompt() && c.Warned == hitsShown && !searchHitID(c, n).IsZero() && searchHitID(c, n) != m.ID
+	return c.Kind.HasPrompt() && c.PendingConfirmation == hitsShown && !searchHitID(c, n).IsZero() && searchHitID(c, n) != m.ID
 }
 
 // deleteSearchHit deletes hit n of the last /search. The message may be in any of the user's places.
@@ -193,7 +193,7 @@ func deleteSearchHit(c Call, n int) Outcome {
 	if r.From != c.Who && !isOperator {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
-	out := deletionOutcome(c, c.actor().Delete(r), r.Message)
+	out := deletionOutcome(c, c.Delete(r), r.Message)
 	// a program gets a confirmation only if it will not see the deletion event
 	if _, private := chat.Partner(r.Place, c.Who); !c.Kind.IsTerminal() && r.Place != c.Place && (!private || c.Focus) {
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
@@ -243,9 +243,8 @@ func parseSubstitution(text string) (oldText, newText string, times int, err err
 // findMessageAsOperator returns the nth last message of the named user. It fails unless the caller is a room
 // operator.
 func findMessageAsOperator(c Call, name string, n int) (history.Message, error) {
-	a := c.actor()
-	who, err := a.ResolveMember(name)
-	if err := cmp.Or(a.CheckOperator(), err); err != nil {
+	who, err := c.ResolveMember(name)
+	if err := cmp.Or(c.CheckOperator(), err); err != nil {
 		return history.Message{}, err
 	}
 	return findMessageByAuthor(c, name, chat.MessageSelector{N: n, Author: who.ID})
@@ -262,15 +261,15 @@ func runReact(c Call) Outcome {
 	}
 	m, err := resolveMessageArg(c, words[:len(words)-1], chat.MessageSelector{SkipOwn: true, TooFewText: func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("Others have no message in %s that you can react to.", c.actor().PlaceTitle())
+			return lang.New("Others have no message in %s that you can react to.", c.PlaceTitle())
 		}
-		return lang.New("You can react to only %s of others in %s.", lang.Count(found, "message"), c.actor().PlaceTitle())
+		return lang.New("You can react to only %s of others in %s.", lang.Count(found, "message"), c.PlaceTitle())
 	}})
 	if err != nil {
 		return c.errorOutcome(err)
 	}
 	on := !slices.ContainsFunc(m.Reactions, func(r history.Reaction) bool { return r.Text == text && slices.Contains(r.Who, c.Who) })
-	return c.toOutcome(c.actor().React(m.ID, text, on))
+	return c.toOutcome(c.React(m.ID, text, on))
 }
 
 // resolveSlashRawArgument returns the message that /raw prints. An ID such as 12-1 is also a valid nickname. The
@@ -283,7 +282,7 @@ func resolveSlashRawArgument(c Call) (history.Message, error) {
 	var at record.ID
 	if len(c.words) == 1 && at.UnmarshalText([]byte(c.words[0])) == nil {
 		m, err := loadMessage(c, id.Event(at))
-		if _, unowned := c.actor().ResolveOwner(c.words[0]); err == nil || unowned != nil {
+		if _, unowned := c.ResolveOwner(c.words[0]); err == nil || unowned != nil {
 			return m.Message, err
 		}
 	}
@@ -292,12 +291,12 @@ func resolveSlashRawArgument(c Call) (history.Message, error) {
 
 func runSlashRaw(c Call) Outcome {
 	m, err := resolveSlashRawArgument(c)
-	switch own := c.actor().Profile(); {
+	switch own := c.Profile(); {
 	case err != nil:
 		return c.errorOutcome(err)
 	case own.Ignoring(m.From):
 		return c.refusef("You ignore the author of that message.")
 	}
-	m.Reactions = chathistory.VisibleReactions(m.Reactions, c.actor().Profile())
+	m.Reactions = chathistory.VisibleReactions(m.Reactions, c.Profile())
 	return Outcome{Raw: &m}
 }

@@ -160,7 +160,7 @@ func TestTombstonesAreCollapsed(t *testing.T) {
 	w.post("bob", "#ops", "buy")
 	for _, m := range slices.Clone(w.State.History().Last("#ops", 100)) {
 		if m.From == identityOf("bob") {
-			w.mustApplyAsUser("alice", w.newCall("alice").actor().Delete(Said{Place: "#ops", Message: m}).Command)
+			w.mustApplyAsUser("alice", w.newCall("alice").Delete(Said{Place: "#ops", Message: m}).Command)
 		}
 	}
 	if got := joinMessageTexts(WithoutDeleted(w.State.History().Last("#ops", 100))); got != "first last " {

@@ -24,7 +24,7 @@ func banHandler(kind ban.Kind) func(Call, chat.User, string) Outcome {
 		if errText != "" {
 			return refuse(errText)
 		}
-		return c.toOutcome(c.actor().Ban(kind, who, d, reason))
+		return c.toOutcome(c.Ban(kind, who, d, reason))
 	}
 }
 
@@ -32,32 +32,32 @@ func runUnban(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}
-	if err := c.actor().CheckOperator(); err != nil {
+	if err := c.CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
-	who, ok := c.actor().ResolveBannedUser(ban.Out, c.Args)
+	who, ok := c.ResolveBannedUser(ban.Out, c.Args)
 	if !ok {
 		return c.refusef("%s is not banned from %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
-	return c.toOutcome(c.actor().Unban(ban.Out, who))
+	return c.toOutcome(c.Unban(ban.Out, who))
 }
 
 func runUnmute(c Call) Outcome {
 	if c.Args == "" {
 		return refuseWithUsage(c)
 	}
-	if err := c.actor().CheckOperator(); err != nil {
+	if err := c.CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
-	who, ok := c.actor().ResolveBannedUser(ban.Mute, c.Args)
-	byCluster, everywhere := c.actor().ResolveGloballyMutedUser(c.Args)
+	who, ok := c.ResolveBannedUser(ban.Mute, c.Args)
+	byCluster, everywhere := c.ResolveGloballyMutedUser(c.Args)
 	switch {
 	case !ok && everywhere:
 		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.Name, byCluster.Name)
 	case !ok:
 		return c.refusef("%s is not muted in %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
-	return c.toOutcome(c.actor().Unban(ban.Mute, who))
+	return c.toOutcome(c.Unban(ban.Mute, who))
 }
 
 // completeBanned returns the tab completions among the nicknames that are banned or muted in the current room.
@@ -77,10 +77,10 @@ func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 }
 
 func listBans(c Call) Outcome {
-	if err := c.actor().CheckPlaceIsRoom(); err != nil {
+	if err := c.CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
-	all, now, allowed := c.actor().Bans()
+	all, now, allowed := c.Bans()
 	switch {
 	case !allowed:
 		return refuse(notInRoomText(c, c.Place))

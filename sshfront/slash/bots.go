@@ -89,7 +89,7 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 	}) {
 		switch {
 		case !strings.EqualFold(o.Name, name):
-		case c.With != "":
+		case c.PartnerNick != "":
 			return c.Lang.Text("/%s is a command of the bot %s, which cannot answer because of your /set private. Write to it once.", o.Name, o.nick)
 		default:
 			return c.Lang.Text("/%s is a command of the bot %s, which may not write here until it gets /op.", o.Name, o.nick)
@@ -117,7 +117,7 @@ func (b botCommand) invoke(c Call, typed, args string) Outcome {
 	if !b.connected {
 		return c.refusef("/%s is a command of %s, who is offline.", b.Name, b.nick)
 	}
-	return c.toOutcome(c.actor().CallBot(chat.User{ID: b.from, Name: b.nick}, b.Name, args), nil)
+	return c.toOutcome(c.CallBot(chat.User{ID: b.from, Name: b.nick}, b.Name, args), nil)
 }
 
 // qualifiedName returns the command's name in the form NAME@BOT.

@@ -43,7 +43,7 @@ func runSlashCluster(c Call) Outcome {
 			}
 			n := newNodeInfo(st, m)
 			n.users, n.approximate = users[m.Incarnation], !exact
-			if n.name == c.Self {
+			if n.name == c.Node {
 				n.silentFor = 0 // this node is evidently up, because it is running the command
 			}
 			nodes = append(nodes, n)
@@ -113,7 +113,7 @@ func (n nodeInfo) statusLabels(c Call) (facts []string) {
 	add(n.isUp() && !leads, c.Lang.Text("up"))
 	add(n.silentFor > 0, c.Lang.Text("last heard %s ago", texts.RoundedDuration(n.silentFor)))
 	add(!n.voter, c.Lang.Text("non-voter"))
-	add(n.name == c.Self, c.Lang.Text("you are here"))
+	add(n.name == c.Node, c.Lang.Text("you are here"))
 	add(n.isUp(), n.formatUserCount(c))
 	return facts
 }

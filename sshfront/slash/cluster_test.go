@@ -15,7 +15,7 @@ func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 	}
 	w.connect("bob", 1)
 	w.connect("bob", 2)
-	w.call = Call{Self: "n1", Leader: "n1"}
+	w.call = Call{Node: "n1", Leader: "n1"}
 	want := "n1  leader, you are here, 2 users       n2  up, 1 user\n2 of 2 voters up, 2 needed"
 	if got := w.run("alice", "/cluster").Answer; got != want {
 		t.Errorf("%q", got)
@@ -24,7 +24,7 @@ func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 
 func TestClusterCommandApproximatesUserCountIfThereAreManySessions(t *testing.T) {
 	w := newTestCluster(t, 1)
-	w.call = Call{Self: "n1", Leader: "n1"}
+	w.call = Call{Node: "n1", Leader: "n1"}
 	w.connect("alice", 1)
 	for n := range maxExactSessions {
 		w.connect(fmt.Sprint("p", n), 1)
@@ -41,7 +41,7 @@ func TestNonVotersDoNotCountForQuorum(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.addNode(member.NonVoter)
 	w.connect("alice", 1)
-	w.call = Call{Self: "n1", Leader: "n1"}
+	w.call = Call{Node: "n1", Leader: "n1"}
 	got := w.run("alice", "/cluster").Answer
 	if !strings.Contains(got, "n2  up, non-voter, 0 users") || !strings.Contains(got, "1 of 1 voters up, 1 needed") {
 		t.Errorf("%q", got)
@@ -52,7 +52,7 @@ func TestLocalNodeIsShownAsUpDespiteOverdueRenewal(t *testing.T) {
 	w := newTestCluster(t, 2)
 	w.connect("alice", 1)
 	w.setClock("10:30:05")
-	w.call = Call{Self: "n1", Leader: "n2"}
+	w.call = Call{Node: "n1", Leader: "n2"}
 	got := w.run("alice", "/cluster").Answer
 	if !strings.HasPrefix(got, "n1  up, you are here, 1 user            n2  leader, last heard 5 s ago\n") {
 		t.Errorf("%q", got)

@@ -14,7 +14,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/keycode"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/chat/texts"
@@ -25,23 +24,13 @@ import (
 
 // Call holds the arguments of one command invocation and the context of the calling user.
 type Call struct {
-	Args  string // text after the command name, with surrounding spaces trimmed
-	Kind  clientkind.Kind
-	Lang  lang.Lang
-	Who   id.Identity
-	Key   id.Fingerprint // key that the user logged in with
-	Nick  lease.Nick
-	Place string                 // room or conversation that the user is viewing
-	Room  string                 // the current room or, in a conversation, the room to return to
-	With  string                 // conversation partner's nickname as shown in the prompt; empty in a room
-	Focus bool                   // focus mode is on, so the user is shown only activity in the current place
-	View  func(func(*fsm.State)) // calls its argument with the state under a read lock; copy any data that outlives the call
-	Width int                    // terminal width in cells; 0 means no terminal and disables layout
-	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
-	Wrote Wrote                  // last direct message shown to this session
+	chat.Actor
 
-	// Seen returns the last event of a place that this terminal has displayed. It may be nil.
-	Seen func(place string) id.Event
+	Args  string   // text after the command name, with surrounding spaces trimmed
+	Form  fsm.Form // markup format of the message to post
+	Focus bool     // focus mode is on, so the user is shown only activity in the current place
+	Width int      // terminal width in cells; 0 means no terminal and disables layout
+
 	// Read returns this terminal's read position in a place, which may be ahead of the replicated state. If it is
 	// nil, the Seen callback is used instead.
 	Read func(place string) id.Event
@@ -50,35 +39,17 @@ type Call struct {
 	Searched *search.Recall // the last search at this terminal; nil if there was none
 	Bookmark *Bookmark      // cursor for the next page of this terminal's last /history or /mentions; may be nil
 
-	Form fsm.Form // markup format of the message to post
-
-	Target  Target   // what the screen showed when the user began typing the line
-	Sent    id.Event // the last message that this terminal has sent
-	Deleted id.Event // the last deletion that another session has made in the current place
-
 	// Session state about the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""
 	Unanswered func(place string) string   // returns the status row's count for a conversation, or ""
 	Drafts     func() []string             // returns the titles of the places that have a draft
 	Round      string                      // place where the user started cycling through unread places with /next
-	Warned     string                      // warning from the previous line that this line may confirm, see Outcome.Warned
 
-	// Node-local information that is not in the replicated state.
-	Archive chathistory.Archive // commands read it through historyReader
-	Self    string              // the node's own name
-	Leader  string              // the leader's name; empty while none is known
-	Trouble string              // why the state may be stale, such as "n1 has no majority for 12 s"; empty if it is current
-
+	Leader   string   // the leader's name; empty while none is known
 	HostKeys HostKeys // host keys of the user's connection
 
-	pushURL string   // the node's ntfy server; may be empty
 	command Command  // command being run
 	words   []string // the arguments split into words; unset if the command takes free text
-}
-
-// historyReader returns a reader for the message history that the user can access.
-func (c Call) historyReader() chathistory.Reader {
-	return chathistory.Reader{View: c.View, Archive: c.Archive, Who: c.Who}
 }
 
 // Outcome describes the actions that the caller must perform after a command runs. Fields that do not apply are zero.
@@ -457,7 +428,7 @@ func (l Line) Run(c Call) Outcome {
 	if out.Propose == nil || (l.known && !l.command.writesTextToPlace() && !isTakenByBot(c, l.command)) {
 		return out
 	}
-	if err := c.actor().CheckStillPrivate(); err != nil {
+	if err := c.CheckStillPrivate(); err != nil {
 		return c.errorOutcome(err)
 	}
 	return out
@@ -473,7 +444,7 @@ func (l Line) dispatch(c Call) Outcome {
 	}
 	if !l.known || isTakenByBot(c, l.command) {
 		if o, ok := findBotCommand(c, l.name); ok {
-			if err := c.actor().CheckNoKeyCodeLeak(l.args); err != nil {
+			if err := c.CheckNoKeyCodeLeak(l.args); err != nil {
 				return c.errorOutcome(err)
 			}
 			return o.invoke(c, l.name, l.args)
@@ -489,7 +460,7 @@ func (l Line) dispatch(c Call) Outcome {
 	}
 	cmd, args := l.command, l.args
 	if !cmd.takesKeyCode {
-		if err := c.actor().CheckNoKeyCodeLeak(args); err != nil {
+		if err := c.CheckNoKeyCodeLeak(args); err != nil {
 			return c.errorOutcome(err)
 		}
 	}
@@ -616,5 +587,5 @@ func (c Call) staleStateWarning() string {
 	if c.Trouble == "" {
 		return ""
 	}
-	return c.Lang.Text("%s. What %s knew before:", strings.TrimRight(c.Trouble, ".。"), c.Self) + "\n"
+	return c.Lang.Text("%s. What %s knew before:", strings.TrimRight(c.Trouble, ".。"), c.Node) + "\n"
 }

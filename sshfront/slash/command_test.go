@@ -28,7 +28,7 @@ func TestNoArgCommandsRefuseArguments(t *testing.T) {
 func TestRepliesAreMarkedStaleWhenNodeHasNoQuorum(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	w.call = Call{Self: "n1", Trouble: "n1 has no majority for 7 s."}
+	w.call = Call{Node: "n1", Trouble: "n1 has no majority for 7 s."}
 	for _, line := range []string{"/whois", "/cluster", "/names", "/rooms"} {
 		if got := w.run("alice", line).Answer; !strings.HasPrefix(got, "n1 has no majority for 7 s. What n1 knew before:\n") {
 			t.Errorf("%s: %q", line, got)

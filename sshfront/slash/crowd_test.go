@@ -92,7 +92,7 @@ func TestFormerNickLookupDoesNotScanLargeRoom(t *testing.T) {
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
 		views = 0
-		if who, err := c.actor().ResolveMember(typed); who.ID != want {
+		if who, err := c.ResolveMember(typed); who.ID != want {
 			t.Errorf("%s means %q (%v), want %q", typed, who.ID, err, want)
 		}
 		if views >= chat.MaxMembersScanned/chat.MembersPerLock {

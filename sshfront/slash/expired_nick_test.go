@@ -37,10 +37,10 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 		w.wantRefusal("alice", line, want)
 	}
 	c := w.newCall("alice")
-	if _, err := c.actor().ResolveOwner("dave"); err == nil || err.Error() != want {
+	if _, err := c.ResolveOwner("dave"); err == nil || err.Error() != want {
 		t.Errorf("OwnerFor: %v", err)
 	}
-	c.Place, c.With = listConversations(w.State, c.Who)[0], "dave"
+	c.Place, c.PartnerNick = listConversations(w.State, c.Who)[0], "dave"
 	if out := postText(c, "hi", false); !out.Refused || out.Answer != want || !strings.HasSuffix(Alone(c), want) {
 		t.Errorf("%+v, %q", out, Alone(c))
 	}

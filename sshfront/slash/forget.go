@@ -21,9 +21,9 @@ func isForgetOff(c Call) bool { return fsm.QuerySetting(c.View, setting.Forget) 
 // that code, it erases the user.
 func runSlashForget(c Call) Outcome {
 	if c.Args != "" {
-		return c.toOutcome(c.actor().EraseAccount(c.Args))
+		return c.toOutcome(c.EraseAccount(c.Args))
 	}
-	text, question, err := c.actor().EraseAccountPrompt()
+	text, question, err := c.EraseAccountPrompt()
 	if err != nil {
 		return c.errorOutcome(err)
 	}

@@ -32,8 +32,8 @@ func explainPush(c Call) string {
 		"Install the ntfy app, open it and allow notifications. Type /set push on, and subscribe to the address that you get. "+
 		"Then lock your phone and type /notify test.")) + "\n" +
 		c.wrapText(c.Lang.Text("/set push shows the address again, /set push text adds the text of messages, and /set push off ends it. See also /help call."))
-	if c.pushURL == "" {
-		text += "\n" + c.wrapText(texts.NoPush(c.Lang, c.Self))
+	if c.PushURL == "" {
+		text += "\n" + c.wrapText(texts.NoPush(c.Lang, c.Node))
 	}
 	return text
 }

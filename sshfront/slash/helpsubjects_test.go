@@ -32,9 +32,9 @@ func TestHelpSaysIfPushIsNotSetUp(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")
-	for _, c.pushURL = range []string{"", "https://ntfy.example.org"} {
-		if got := Parse("/help push").Run(c).Answer; strings.Contains(got, "is not set up") != (c.pushURL == "") {
-			t.Errorf("with the server %q: %q", c.pushURL, got)
+	for _, c.PushURL = range []string{"", "https://ntfy.example.org"} {
+		if got := Parse("/help push").Run(c).Answer; strings.Contains(got, "is not set up") != (c.PushURL == "") {
+			t.Errorf("with the server %q: %q", c.PushURL, got)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func mergeTimeWords(c Call) (joined []string) {
 // be given without #, even if the name looks like a date. If ok is false and refusal is empty, the caller should show
 // the usage.
 func parseHistoryArgs(c Call) (b Bookmark, refusal string, ok bool) {
-	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == "" && !c.Kind.IsTerminal()}
+	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.PartnerNick == "" && !c.Kind.IsTerminal()}
 	var named, more bool
 	for _, word := range mergeTimeWords(c) {
 		n, notNumber := amount.Number(word)
@@ -159,7 +159,7 @@ func showHistory(c Call) Outcome {
 		Since: b.period.Since, Until: b.period.Until, Forward: b.hasTimeRange(), Filter: chathistory.CollapseTombstones(),
 	}
 	first := b.next.IsZero()
-	cursor := c.historyReader().Open(q.From(b.next))
+	cursor := c.HistoryReader().Open(q.From(b.next))
 	rows, missing := cursor.Next(chathistory.Budget{Rows: int(min(b.pageSize, maxHistory)), Bytes: historyBytes})
 	if !q.Forward {
 		slices.Reverse(rows)

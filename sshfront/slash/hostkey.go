@@ -96,7 +96,7 @@ type hostKeyRecord struct {
 
 func (c Call) hostKeyRecord() (r hostKeyRecord) {
 	c.View(func(st *fsm.State) {
-		r.knownOnAnyNode, r.knownOnThisNode = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Self)
+		r.knownOnAnyNode, r.knownOnThisNode = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Node)
 		r.recordable = !c.Who.Guest()
 	})
 	return r

@@ -48,7 +48,7 @@ func runIgnore(c Call) Outcome {
 		}
 		return answer(wrapItems(c.Width, 0, c.Lang.Text("You ignore %s: ", texts.FormatCount(len(all))), ignoredNames(c), c.listSeparator()))
 	}
-	change, err := c.actor().Ignore(c.Args)
+	change, err := c.Ignore(c.Args)
 	if r, ok := err.(*chat.Refusal); ok && r.SimilarNick != "" {
 		r.Hint = lang.New("To ignore that user: /ignore %s", r.SimilarNick)
 	}
@@ -60,7 +60,7 @@ func runUnignore(c Call) Outcome {
 		return refuseWithUsage(c)
 	}
 	typed := strings.TrimPrefix(c.Args, "@")
-	owned, err := c.actor().ResolveOwner(typed)
+	owned, err := c.ResolveOwner(typed)
 	all := ignoredUsers(c)
 	i := slices.IndexFunc(all, func(u chat.User) bool { return err == nil && u.ID == owned.Owner })
 	if i < 0 { // the nickname may have changed owner
@@ -70,7 +70,7 @@ func runUnignore(c Call) Outcome {
 		})
 	}
 	if i >= 0 {
-		return c.toOutcome(c.actor().Unignore(all[i]))
+		return c.toOutcome(c.Unignore(all[i]))
 	}
 	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", texts.Shorten(typed))
 }

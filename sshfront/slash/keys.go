@@ -30,7 +30,7 @@ func runSlashKey(c Call) Outcome {
 		return removeKey(c, rest)
 	case ok:
 		// only a terminal can redeem a code, so other clients are not asked to confirm
-		if err := c.actor().ConfirmRedeemKeyCode(code); err != nil && c.Kind.HasPrompt() {
+		if err := c.ConfirmRedeemKeyCode(code); err != nil && c.Kind.HasPrompt() {
 			return c.errorOutcome(err)
 		}
 		return Outcome{Code: code}

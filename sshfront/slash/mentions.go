@@ -106,9 +106,9 @@ func findMentions(c Call, b *Bookmark) (found mentionResults) {
 	})
 	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.NotificationsEnabled(p.Name) })
 	if !b.next.IsZero() {
-		return findOlderMentions(c.historyReader(), &rule, places, b)
+		return findOlderMentions(c.HistoryReader(), &rule, places, b)
 	}
-	unavailable := mention.LoadOlder(c.historyReader(), places).Unavailable
+	unavailable := mention.LoadOlder(c.HistoryReader(), places).Unavailable
 	found.hits, found.missing = rule.Find(places), rule.UnretainedUnreadRanges(places...)
 	found.missing.Unavailable = unavailable
 	for _, p := range places {

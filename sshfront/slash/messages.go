@@ -102,9 +102,8 @@ func messageCommands() []Command {
 
 // postText posts text to the user's current place. If c.Target selects a message, the text is a reply to it.
 func postText(c Call, text string, emote bool) Outcome {
-	a := c.actor()
-	out := c.toOutcome(a.Post(chat.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
-	partner, _ := a.LookUpPartner()
+	out := c.toOutcome(c.Post(chat.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
+	partner, _ := c.LookUpPartner()
 	out.With = partner.Display
 	return out
 }
@@ -138,7 +137,7 @@ func runMsg(c Call) Outcome {
 func runCall(c Call) Outcome {
 	to, _ := cutWord(c.Args)
 	to = strings.ToLower(strings.TrimPrefix(foldWidth(to), "@"))
-	if _, err := c.actor().ResolveRecipient(to); err != nil && (strings.HasPrefix(to, "#") || chat.AddressesWholeRoom(to)) {
+	if _, err := c.ResolveRecipient(to); err != nil && (strings.HasPrefix(to, "#") || chat.AddressesWholeRoom(to)) {
 		return c.refusef("/call rings one user. To call a room, write @all and your text in it.")
 	}
 	return sendToNamedUser(c, chat.Message{Call: true})
@@ -150,14 +149,14 @@ func sendToNamedUser(c Call, m chat.Message) Outcome {
 	if to == "" || text == "" {
 		return refuseWithUsage(c)
 	}
-	owned, err := c.actor().ResolveRecipient(to)
+	owned, err := c.ResolveRecipient(to)
 	if err != nil {
 		return refuseRecipientWithHint(c, err, lang.New("To write to another user: /%s NAME TEXT", c.command.Name),
 			func(name string) string { return c.Lang.Text("/%s %s TEXT", c.command.Name, name) })
 	}
 	m.Text = words.KeepIndent(c.Args, text)
 	m.Form = c.Form
-	return c.toOutcome(c.actor().SendDirectMessage(owned, m))
+	return c.toOutcome(c.SendDirectMessage(owned, m))
 }
 
 // refuseRecipientWithHint converts a failed recipient lookup to a refusal that suggests what to type instead. The
@@ -179,14 +178,14 @@ func runReply(c Call) Outcome {
 		return c.refusef("Not sent, because /reply sends a direct message, and you have selected a message. To reply to that " +
 			"message, type the text without /reply. To use /reply, press Esc first.")
 	}
-	to, err := c.actor().ReplyRecipient()
+	to, err := c.ReplyRecipient()
 	switch {
 	case err != nil:
 		return c.errorOutcome(err)
 	case c.Args == "":
 		return refuse(commandHelp(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
 	}
-	return c.toOutcome(c.actor().SendDirectMessage(to, chat.Message{Text: c.Args, Form: c.Form}))
+	return c.toOutcome(c.SendDirectMessage(to, chat.Message{Text: c.Args, Form: c.Form}))
 }
 
 // CutReply returns the text that follows a leading "/reply ". It reports false if text does not begin with that
@@ -203,7 +202,7 @@ func CutReply(text string) (rest string, ok bool) {
 
 // ReplyAddress returns the "/msg NAME " prefix that "/reply " expands to, or "" if /reply would be refused.
 func ReplyAddress(c Call) string {
-	to, err := c.actor().ReplyRecipient()
+	to, err := c.ReplyRecipient()
 	if err != nil || c.Target.Picked() {
 		return ""
 	}
@@ -226,7 +225,7 @@ func runSlashQuery(c Call) Outcome {
 		return c.refusef("/query takes one nickname and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
 	case c.Args != "":
 		return openConversation(c, c.Args)
-	case c.With == "":
+	case c.PartnerNick == "":
 		return refuseWithUsage(c)
 	}
 	return returnToRoom(c)
@@ -234,7 +233,7 @@ func runSlashQuery(c Call) Outcome {
 
 // openConversation switches to the direct conversation with the owner of a nickname.
 func openConversation(c Call, typed string) Outcome {
-	there, err := c.actor().ResolveConversation(typed)
+	there, err := c.ResolveConversation(typed)
 	switch {
 	case err != nil:
 		return refuseRecipientWithHint(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
@@ -264,28 +263,28 @@ func returnToRoom(c Call) Outcome {
 // Alone returns the banner of a direct conversation, which names the partner and states whether they are connected.
 func Alone(c Call) string {
 	who, _ := chat.Partner(c.Place, c.Who)
-	if text := c.actor().IgnoredRecipientNote(who, c.With); text != "" {
-		return c.Lang.Text("DM with %s. %s", c.With, text)
+	if text := c.IgnoredRecipientNote(who, c.PartnerNick); text != "" {
+		return c.Lang.Text("DM with %s. %s", c.PartnerNick, text)
 	}
 	var connected bool
 	var gone *lang.Phrase
 	c.View(func(st *fsm.State) {
 		connected = lookup.Connected(st, who)
 		if len(st.Lease().Owned(who)) == 0 {
-			gone = c.actor().DescribeDepartedUser(st, chat.User{ID: who, Name: c.With})
+			gone = c.DescribeDepartedUser(st, chat.User{ID: who, Name: c.PartnerNick})
 		}
 	})
 	if gone != nil {
-		return c.Lang.Text("DM with %s. %s", c.With, gone)
+		return c.Lang.Text("DM with %s. %s", c.PartnerNick, gone)
 	}
-	if note := c.actor().NoAccessNote(chat.User{ID: who, Name: c.With}); note != "" {
-		return c.Lang.Text("DM with %s. %s", c.With, note)
+	if note := c.NoAccessNote(chat.User{ID: who, Name: c.PartnerNick}); note != "" {
+		return c.Lang.Text("DM with %s. %s", c.PartnerNick, note)
 	}
-	if a, ok := c.actor().CurrentAbsence(who); ok {
-		return c.Lang.Text("DM with %s, who is %s.", c.With, a.TextWithReason())
+	if a, ok := c.CurrentAbsence(who); ok {
+		return c.Lang.Text("DM with %s, who is %s.", c.PartnerNick, a.TextWithReason())
 	}
 	if connected {
-		return c.Lang.Text("DM with %s, who is connected.", c.With)
+		return c.Lang.Text("DM with %s, who is connected.", c.PartnerNick)
 	}
-	return c.Lang.Text("DM with %s, who is offline and will see it at the next login.", c.With)
+	return c.Lang.Text("DM with %s, who is offline and will see it at the next login.", c.PartnerNick)
 }

@@ -94,7 +94,7 @@ func moderationCommands() []Command {
 		{
 			Name: "deop", Usage: "NAME",
 			Help:     "make NAME an ordinary member of this room again. The last moderator stays one",
-			Run:      withTargetUser(func(c Call, who chat.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, false)) }),
+			Run:      withTargetUser(func(c Call, who chat.User, _ string) Outcome { return c.toOutcome(c.SetOperator(who, false)) }),
 			Complete: completeNick,
 		},
 		{
@@ -108,7 +108,7 @@ func moderationCommands() []Command {
 		{
 			Name: "open",
 			Help: "let everybody see and enter this room, and read what was sent while it was private. You are asked first",
-			Run:  func(c Call) Outcome { return c.toOutcome(c.actor().SetPrivate(false)) },
+			Run:  func(c Call) Outcome { return c.toOutcome(c.SetPrivate(false)) },
 		},
 	}
 }
@@ -121,10 +121,10 @@ func withTargetUser(run func(c Call, who chat.User, rest string) Outcome) func(C
 		if name == "" {
 			return refuseWithUsage(c)
 		}
-		if err := c.actor().CheckOperator(); err != nil {
+		if err := c.CheckOperator(); err != nil {
 			return c.errorOutcome(err)
 		}
-		who, err := c.actor().ResolveMember(name)
+		who, err := c.ResolveMember(name)
 		if err != nil {
 			return c.errorOutcome(err)
 		}
@@ -137,7 +137,7 @@ func runKick(c Call, who chat.User, rest string) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().Kick(who, reason))
+	return c.toOutcome(c.Kick(who, reason))
 }
 
 // NewsIn returns the login notices about kicks and bans that the user received while offline. Reasons given by
@@ -177,18 +177,18 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 // runSlashOp implements /op, which lists the room's operators or makes a user an operator.
 func runSlashOp(c Call) Outcome {
 	if c.Args != "" {
-		return withTargetUser(func(c Call, who chat.User, _ string) Outcome { return c.toOutcome(c.actor().SetOperator(who, true)) })(c)
+		return withTargetUser(func(c Call, who chat.User, _ string) Outcome { return c.toOutcome(c.SetOperator(who, true)) })(c)
 	}
-	if err := c.actor().CheckPlaceIsRoom(); err != nil {
+	if err := c.CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
-	return answer(c.staleStateWarning() + c.actor().DescribeOperators())
+	return answer(c.staleStateWarning() + c.DescribeOperators())
 }
 
 // makeCurrentRoomPrivate also lists the room's readers, because its members and invitations remain.
 func makeCurrentRoomPrivate(c Call) Outcome {
-	readers := func() string { return describeReaders(c, c.actor().PrivateRoomReaders(c.Place)) }
-	out := c.toOutcome(c.actor().SetPrivate(true))
+	readers := func() string { return describeReaders(c, c.PrivateRoomReaders(c.Place)) }
+	out := c.toOutcome(c.SetPrivate(true))
 	switch {
 	case out.Refused || !c.Kind.CanConfirm():
 	case out.Propose != nil:
@@ -209,10 +209,10 @@ func runSlashPrivate(c Call) Outcome {
 		return makeCurrentRoomPrivate(c)
 	case err != nil:
 		return c.errorOutcome(err)
-	case c.actor().WithPlace(name).RoomProperties().Name != "" && !c.actor().WithPlace(name).IsOnlyMember():
+	case c.WithPlace(name).RoomProperties().Name != "" && !c.WithPlace(name).IsOnlyMember():
 		return refuse(texts.JoinSentences(c.Lang.Text("%s exists already.", name), wrongRoomText(c, name)))
 	}
-	out := c.toOutcome(c.actor().CreatePrivate(name))
+	out := c.toOutcome(c.CreatePrivate(name))
 	if !out.Refused {
 		out.Go = name
 	}
@@ -225,7 +225,7 @@ func setRegisteredOnly(c Call) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().SetRegisteredOnly(on))
+	return c.toOutcome(c.SetRegisteredOnly(on))
 }
 
 // setReadOnly sets whether only operators may post in the room.
@@ -234,7 +234,7 @@ func setReadOnly(c Call) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().SetReadOnly(on))
+	return c.toOutcome(c.SetReadOnly(on))
 }
 
 // runSlowModeCommand sets how long each user has to wait between two messages in the room.
@@ -250,5 +250,5 @@ func runSlowModeCommand(c Call) Outcome {
 	if errText != "" {
 		return refuse(errText)
 	}
-	return c.toOutcome(c.actor().SetSlowMode(d))
+	return c.toOutcome(c.SetSlowMode(d))
 }

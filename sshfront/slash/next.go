@@ -77,7 +77,7 @@ func returnTo(c Call, place string) Outcome {
 		open = with != "" || st.Rooms().In(place, c.Who)
 	})
 	if !open {
-		return c.refusef("You cannot go back, so you are still in %s.", c.actor().PlaceTitle())
+		return c.refusef("You cannot go back, so you are still in %s.", c.PlaceTitle())
 	}
 	return Outcome{Go: place, With: with}
 }

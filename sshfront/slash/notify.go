@@ -78,8 +78,8 @@ func runNotify(c Call) Outcome {
 		return c.refusef("The notification level of a room can be %s, not %s.", texts.JoinWithOr(c.Lang, notifyLevelNames()), texts.Shorten(typed))
 	case !sets || len(args) == 2:
 		name, errText = resolveJoinedRoom(c, args[0])
-	case c.With != "":
-		errText = c.Lang.Text("Only rooms have a notification level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.With, c.With)
+	case c.PartnerNick != "":
+		errText = c.Lang.Text("Only rooms have a notification level: /notify #ROOM %s. To get nothing from %s: /ignore %s", level.String(), c.PartnerNick, c.PartnerNick)
 	}
 	if errText != "" {
 		return refuse(errText)

@@ -49,7 +49,7 @@ func pickLowestMessage(c Call) Outcome {
 	if !out.Refused {
 		return out
 	}
-	if partner := c.actor().WithPlace(m.Place).PartnerNick; partner != "" || room.Valid(m.Place) {
+	if partner := c.WithPlace(m.Place).PartnerNick; partner != "" || room.Valid(m.Place) {
 		return Outcome{Go: m.Place, With: partner, Answer: out.Answer}
 	}
 	return c.refusef("%s Alt-Down selects the last message here.", out.Answer)
@@ -57,7 +57,7 @@ func pickLowestMessage(c Call) Outcome {
 
 // pickMessage goes to the place of a message, and selects it.
 func pickMessage(c Call, m Said) Outcome {
-	there := c.actor().WithPlace(m.Place)
+	there := c.WithPlace(m.Place)
 	if there.PartnerNick == "" && !room.Valid(m.Place) {
 		return c.refusef("That message is in a DM with a user who no longer has a nickname.")
 	}
@@ -80,7 +80,7 @@ func loadSearchHit(c Call, n int) (Said, error) {
 // loadMessage returns a message of any age from any of the user's places. For a deleted message, it returns the place
 // and an error.
 func loadMessage(c Call, at id.Event) (Said, error) {
-	rows, missing := c.historyReader().Get(chathistory.Ref{ID: at})
+	rows, missing := c.HistoryReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
 		return Said{}, missing.ExplainUnavailable()
 	}
@@ -102,7 +102,7 @@ func resolveSlashPickArgument(c Call) (Said, error) {
 	}
 	var author id.Identity
 	if c.Args != "" && parseMessageIndex(c.Args) == 0 {
-		named, err := c.actor().ResolveOwner(c.Args)
+		named, err := c.ResolveOwner(c.Args)
 		if err != nil {
 			return Said{}, err
 		}
@@ -113,7 +113,7 @@ func resolveSlashPickArgument(c Call) (Said, error) {
 	c.View(func(st *fsm.State) {
 		places, rule = mention.PlacesWithMessagesAfter(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
-	missing := mention.LoadOlder(c.historyReader(), places)
+	missing := mention.LoadOlder(c.HistoryReader(), places)
 	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool {
 		return h.ID.After(c.Target.Shown) || (author != "" && h.From != author)
 	})

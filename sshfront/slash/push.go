@@ -17,8 +17,8 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 	}
 	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool { return chat.HasRegisteredNick(st, c.Who) })
 	switch {
-	case c.pushURL == "":
-		return refuse(texts.NoPush(c.Lang, c.Self))
+	case c.PushURL == "":
+		return refuse(texts.NoPush(c.Lang, c.Node))
 	case !isRegistered:
 		return c.refusef("Push needs a registered nickname, which stays yours while you are away: /register")
 	}
@@ -31,10 +31,10 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 // keep the topic of another one, so a first step deletes that topic.
 func turnPushOn(c Call, value string) chat.Change {
 	turnOn := chat.Change{
-		Command: fsm.SetPush{Value: value, Topic: pushtopic.New(c.pushURL)}.By,
+		Command: fsm.SetPush{Value: value, Topic: pushtopic.New(c.PushURL)}.By,
 		Note:    func() string { return describeSubscription(c) },
 	}
-	if pushtopic.StateOf(c.actor().Profile(), c.pushURL) != pushtopic.Foreign {
+	if pushtopic.StateOf(c.Profile(), c.PushURL) != pushtopic.Foreign {
 		return turnOn
 	}
 	turnOn.SkippedStepsText = c.Lang.Text("Your old push address is deleted, so push is off. To try again: /set push %s", value)
@@ -43,12 +43,12 @@ func turnPushOn(c Call, value string) chat.Change {
 
 // describePushProblem describes, for a row of /set, why the user's value of push is not in force. It returns "" if it is.
 func describePushProblem(c Call) string {
-	prefs := c.actor().Profile()
-	switch state := pushtopic.StateOf(prefs, c.pushURL); {
+	prefs := c.Profile()
+	switch state := pushtopic.StateOf(prefs, c.PushURL); {
 	case state == pushtopic.Off:
 		return ""
-	case c.pushURL == "":
-		return c.Lang.Text("%s sends nothing to your phone", c.Self)
+	case c.PushURL == "":
+		return c.Lang.Text("%s sends nothing to your phone", c.Node)
 	case state != pushtopic.Valid:
 		return c.Lang.Text("your phone needs a new address: /set push %s", prefs.Get(profile.Push))
 	}
@@ -57,15 +57,15 @@ func describePushProblem(c Call) string {
 
 // describeSubscription shows the address of the user's pushes, or why there is none. It returns "" if push is off.
 func describeSubscription(c Call) string {
-	prefs := c.actor().Profile()
-	renewal := texts.PushRenewal(c.Lang, prefs, c.pushURL, c.Self)
+	prefs := c.Profile()
+	renewal := texts.PushRenewal(c.Lang, prefs, c.PushURL, c.Node)
 	switch {
-	case c.pushURL == "":
-		return texts.NoPush(c.Lang, c.Self)
-	case !pushtopic.HasPush(prefs, c.pushURL):
+	case c.PushURL == "":
+		return texts.NoPush(c.Lang, c.Node)
+	case !pushtopic.HasPush(prefs, c.PushURL):
 		return renewal
 	}
-	address := c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.pushURL + "/" + prefs.PushTopic
+	address := c.Lang.Text("Subscribe to this address in the ntfy app, and keep it secret:") + "\n" + c.PushURL + "/" + prefs.PushTopic
 	if renewal != "" {
 		return address + "\n" + renewal
 	}

@@ -23,12 +23,12 @@ func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 
 // runRetentionCommand implements /keep, which shows or sets the room's retention period.
 func runRetentionCommand(c Call) Outcome {
-	r := c.actor().RoomProperties()
+	r := c.RoomProperties()
 	cluster := fsm.Query(c.View, (*fsm.State).Retention)
-	if c.Args == "" && c.actor().IsMemberOf(c.Place) {
+	if c.Args == "" && c.IsMemberOf(c.Place) {
 		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
-	if err := c.actor().CheckOperator(); err != nil {
+	if err := c.CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
 	period, err := chat.ParseRetention(c.Args, cluster)
@@ -38,5 +38,5 @@ func runRetentionCommand(c Call) Outcome {
 	case period == r.Keeps:
 		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
-	return c.toOutcome(c.actor().SetRetention(period, c.Args))
+	return c.toOutcome(c.SetRetention(period, c.Args))
 }

@@ -47,7 +47,7 @@ func TestShorteningRetentionAsksUserToConfirmErasure(t *testing.T) {
 	w.renew(1)
 	run := func(line string, person bool, warned string) Outcome {
 		c := w.newCall("alice")
-		c.Warned = warned
+		c.PendingConfirmation = warned
 		if !person {
 			c.Kind = clientkind.Pipe
 		}

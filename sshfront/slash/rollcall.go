@@ -20,10 +20,10 @@ func runRollcall(c Call) Outcome {
 		return refuseWithUsage(c)
 	case len(words) == 1:
 		name = words[0]
-	case c.With != "":
+	case c.PartnerNick != "":
 		return c.refusef("A DM has no calls. For a call in a room: /rollcall #ROOM")
 	}
-	actor, err := c.actor().ResolveJoinedRoom(name)
+	actor, err := c.ResolveJoinedRoom(name)
 	if err != nil {
 		return c.errorOutcome(err)
 	}

@@ -40,7 +40,7 @@ func TestRollcallTakesRoomAndID(t *testing.T) {
 // callInDM returns alice's context in her DM with another user.
 func (w *testCluster) callInDM(with string) Call {
 	c := w.newCall("alice")
-	c.Place, c.With = room.Conversation(c.Who, w.users[with].who), with
+	c.Place, c.PartnerNick = room.Conversation(c.Who, w.users[with].who), with
 	return c
 }
 

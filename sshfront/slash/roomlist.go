@@ -19,7 +19,7 @@ const (
 )
 
 func listRooms(c Call) Outcome {
-	all := c.actor().Rooms()
+	all := c.Rooms()
 	slices.SortStableFunc(all, func(a, b chat.ListedRoom) int { return cmp.Compare(b.Members, a.Members) })
 	var shown []chat.ListedRoom
 	for i, r := range all {
@@ -41,7 +41,7 @@ func listRooms(c Call) Outcome {
 
 func roomTable(c Call, list []chat.ListedRoom) string {
 	keys := fsm.Query(c.View, func(st *fsm.State) []string { return numberedRooms(st, c.Who) })
-	own, unread := c.actor().Profile(), c.actor().CountUnread(c.readPositionFunc(), nil)
+	own, unread := c.Profile(), c.CountUnread(c.readPositionFunc(), nil)
 	var rows [][]string
 	for _, r := range list {
 		you := "-"
@@ -98,7 +98,7 @@ func conversationRows(c Call) (rows [][]string) {
 		last        id.Event
 	}
 	var all []conversation
-	own := c.actor().Profile()
+	own := c.Profile()
 	places := fsm.Query(c.View, func(st *fsm.State) []string { return listConversations(st, c.Who) })
 	chat.ViewInChunks(c.View, places, func(st *fsm.State, batch []string) {
 		for _, place := range batch {

@@ -112,10 +112,10 @@ func runJoin(c Call) Outcome {
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
-	if name == c.Place && c.actor().IsMemberOf(name) {
+	if name == c.Place && c.IsMemberOf(name) {
 		return c.answerf("You are already in %s. /part leaves it.", name)
 	}
-	out := c.toOutcome(c.actor().Join(name))
+	out := c.toOutcome(c.Join(name))
 	if !out.Refused {
 		out.Go = name
 	}
@@ -149,7 +149,7 @@ func runSlashPart(c Call) Outcome {
 	switch errText := multipleRoomsHint(c); {
 	case errText != "":
 		return refuse(errText)
-	case c.Args == "" && c.With != "":
+	case c.Args == "" && c.PartnerNick != "":
 		return returnToRoom(c)
 	case c.Args == "":
 		return leaveRoom(c, c.Place, "")
@@ -157,8 +157,8 @@ func runSlashPart(c Call) Outcome {
 	word, parting := cutWord(c.Args)
 	name, err := chat.ParseRoom(word)
 	switch {
-	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !c.actor().IsMemberOf(name))):
-		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", texts.Shorten(c.Args), c.actor().PlaceTitle())
+	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !c.IsMemberOf(name))):
+		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", texts.Shorten(c.Args), c.PlaceTitle())
 	case err != nil:
 		return refuse(c.Lang.Error(err))
 	}
@@ -168,11 +168,11 @@ func runSlashPart(c Call) Outcome {
 func leaveRoom(c Call, name, parting string) Outcome {
 	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Of(c.Who)) })
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
-	in := c.actor().IsMemberOf(name)
+	in := c.IsMemberOf(name)
 	if !in && name == c.Place {
 		return switchFromFormerRoom(c, name, others)
 	}
-	change, err := c.actor().Leave(name)
+	change, err := c.Leave(name)
 	out := c.toOutcome(change, err)
 	if !in { // wrap the reply, because it lists the user's rooms
 		out.Answer = c.wrapText(out.Answer)
@@ -216,17 +216,17 @@ func runTopic(c Call) Outcome {
 		})
 		switch {
 		case err != nil:
-		case name == c.Place || (rest == "" && c.actor().IsMemberOf(name)):
+		case name == c.Place || (rest == "" && c.IsMemberOf(name)):
 			c.Place = name
-			c.With = ""
+			c.PartnerNick = ""
 			c.Args = rest
 		case rest == "":
 			return refuse(notInRoomText(c, name))
-		case canSee && c.With == "":
+		case canSee && c.PartnerNick == "":
 			return c.refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", wrongRoomText(c, name), name, c.Place)
 		}
 	}
-	if err := c.actor().CheckPlaceIsRoom(); err != nil {
+	if err := c.CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
 	var r room.Room
@@ -241,7 +241,7 @@ func runTopic(c Call) Outcome {
 	if c.Args == "" {
 		return currentTopic
 	}
-	if err := c.actor().CheckOperator(); err != nil {
+	if err := c.CheckOperator(); err != nil {
 		return c.errorOutcome(err)
 	}
 	text := words.CollapseWhitespace(c.Args)
@@ -251,7 +251,7 @@ func runTopic(c Call) Outcome {
 	if text == r.Topic.Text {
 		return currentTopic
 	}
-	return c.toOutcome(c.actor().SetTopic(text))
+	return c.toOutcome(c.SetTopic(text))
 }
 
 // DescribeRoom returns a room's topic and restrictions, or "" if it has none. Unless atScreen is true, the topic has
@@ -300,19 +300,19 @@ func runInvite(c Call) Outcome {
 		if errText != "" {
 			return refuse(errText)
 		}
-		c.Place, c.With = place, ""
+		c.Place, c.PartnerNick = place, ""
 	}
-	if err := c.actor().CheckPlaceIsRoom(); err != nil {
+	if err := c.CheckPlaceIsRoom(); err != nil {
 		return c.errorOutcome(err)
 	}
 	if len(names) > 1 {
-		return c.toOutcome(c.actor().InviteAll(names))
+		return c.toOutcome(c.InviteAll(names))
 	}
-	who, err := c.actor().ResolveInvitee(names[0])
+	who, err := c.ResolveInvitee(names[0])
 	if err != nil {
 		return c.errorOutcome(err)
 	}
-	return c.toOutcome(c.actor().Invite(who))
+	return c.toOutcome(c.Invite(who))
 }
 
 // Invitees splits the arguments of /invite into nicknames and rooms. Nicknames may be separated by commas. A word is
@@ -368,12 +368,12 @@ func runSlashFocus(c Call) Outcome {
 	case isSwitch && on:
 		c.Args = ""
 	case isSwitch && !c.Focus:
-		return c.answerf("Nothing is hidden. To show only %s: /focus", c.actor().PlaceTitle())
+		return c.answerf("Nothing is hidden. To show only %s: /focus", c.PlaceTitle())
 	case isSwitch:
 		return Outcome{Focus: FocusOff, Answer: c.Lang.Text("Messages elsewhere are shown again.")}
 	}
 	place := c.Place
-	with := c.With
+	with := c.PartnerNick
 	errText := ""
 	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
 		there := openConversation(c, name)
@@ -404,7 +404,7 @@ func runSlashFocus(c Call) Outcome {
 
 // resolveJoinedRoom returns the canonical name of a room that the user has joined, or an error text.
 func resolveJoinedRoom(c Call, typed string) (name, errText string) {
-	switch there, err := c.actor().ResolveJoinedRoom(typed); {
+	switch there, err := c.ResolveJoinedRoom(typed); {
 	case err == nil:
 		return there.Place, ""
 	case chat.AsRefusal(err).Code == fsm.NotInRoom:

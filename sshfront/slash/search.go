@@ -18,12 +18,12 @@ const contextLines = 5
 // hitsShown is the value of Outcome.Warned after a reply that shows numbered search hits.
 const hitsShown = "/search"
 
-func newFinder(c Call) search.Finder { return search.Finder{Reader: c.historyReader()} }
+func newFinder(c Call) search.Finder { return search.Finder{Reader: c.HistoryReader()} }
 
 func newSearchUser(c Call) search.User {
 	return search.User{Lang: c.Lang, Now: c.Now, Clock: c.formatTime, Title: func(place string) string {
 		if place == c.Place {
-			return c.actor().PlaceTitle()
+			return c.PlaceTitle()
 		}
 		return newFinder(c).PlaceTitle(place)
 	}}
@@ -31,7 +31,7 @@ func newSearchUser(c Call) search.User {
 
 // resolveReadablePlace resolves #ROOM or @NAME to a place that the user can read. The error text is user-facing.
 func resolveReadablePlace(c Call, typed string) (string, error) {
-	a, err := c.actor().ResolveReadablePlace(typed)
+	a, err := c.ResolveReadablePlace(typed)
 	if err != nil {
 		return "", errors.New(c.errorOutcome(err).Answer)
 	}

@@ -29,7 +29,7 @@ func (s *transcript) printHeading(text string) {
 func (s *transcript) enterLine(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
-	prompt, before := s.newCall(name).actor().PlaceTitle()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
+	prompt, before := s.newCall(name).PlaceTitle()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
 	out, a := s.runAndApply(name, line)
 	if !Parse(line).Says() || out.Refused {
 		s.print(prompt + line)
@@ -50,7 +50,7 @@ func (s *transcript) enterLine(name, line string) {
 	}
 	if out.Propose == nil {
 		if out.Go != "" {
-			s.printRemark("in " + s.newCall(name).actor().PlaceTitle())
+			s.printRemark("in " + s.newCall(name).PlaceTitle())
 		}
 		return
 	}
@@ -61,7 +61,7 @@ func (s *transcript) enterLine(name, line string) {
 		s.printMessage(p, Said{Place: p.place, Message: s.justPostedMessage(p, before)})
 	}
 	if out.Go != "" {
-		s.printRemark("in " + s.newCall(name).actor().PlaceTitle())
+		s.printRemark("in " + s.newCall(name).PlaceTitle())
 	}
 	if out.Done != nil {
 		if text := out.Done(); text != "" {
@@ -155,7 +155,7 @@ func (s *transcript) logIn() {
 	s.connect("alice", 1)
 	s.connect("bob", 2)
 	s.connect("carol", 3)
-	s.call = Call{Self: "n2", Leader: "n3"}
+	s.call = Call{Node: "n2", Leader: "n3"}
 }
 
 func (s *transcript) recordMessages() {
@@ -323,7 +323,7 @@ func (s *transcript) recordConversation() {
 
 func (s *transcript) recordQuorumLoss() {
 	s.printHeading("n2 is cut off from the others")
-	s.call = Call{Self: "n2", Trouble: "n2 has no majority for 12 s"}
+	s.call = Call{Node: "n2", Trouble: "n2 has no majority for 12 s"}
 	s.enterLine("bob", "/cluster")
 	s.enterLine("bob", "/whois carol")
 	s.enterLine("bob", "/names")
@@ -332,13 +332,13 @@ func (s *transcript) recordQuorumLoss() {
 	s.restart(1)
 	s.setClock("10:54:11")
 	s.renew(1, 2)
-	s.call = Call{Self: "n2"}
+	s.call = Call{Node: "n2"}
 	s.enterLine("bob", "/cluster")
 	s.enterLine("bob", "/whois carol")
 	s.setClock("10:54:18")
 	s.renew(1, 2)
 	s.tick()
-	s.call = Call{Self: "n2", Leader: "n2"}
+	s.call = Call{Node: "n2", Leader: "n2"}
 	s.enterLine("bob", "/cluster")
 	s.enterLine("bob", "/whois carol")
 }

@@ -20,53 +20,50 @@ func (l Line) Points() bool { return l.Plain() || l.command.Points }
 // if none is selected. If displayOnly is set, it does not check whether the user may mean a message from another
 // place.
 func findOwnMessage(c Call, n int, displayOnly bool) (history.Message, error) {
-	a := c.actor()
 	if n == 0 && c.Target.Picked() {
-		m, err := a.SelectedMessage()
+		m, err := c.SelectedMessage()
 		if err == nil && m.From != c.Who {
 			err = lang.New("That message is by %s. You can change only your own.", m.Nick)
 		}
 		return m, err
 	}
-	return a.ResolveMessage(chat.MessageSelector{N: max(n, 1), Author: c.Who, DisplayOnly: displayOnly, TooFewText: func(found int) *lang.Phrase {
+	return c.ResolveMessage(chat.MessageSelector{N: max(n, 1), Author: c.Who, DisplayOnly: displayOnly, TooFewText: func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("You have no message in %s that can be changed.", a.PlaceTitle())
+			return lang.New("You have no message in %s that can be changed.", c.PlaceTitle())
 		}
-		return lang.New("Only %s of yours in %s can be changed.", lang.Count(found, "message"), a.PlaceTitle())
+		return lang.New("Only %s of yours in %s can be changed.", lang.Count(found, "message"), c.PlaceTitle())
 	}})
 }
 
 // findMessageByAuthor returns the message that the selector identifies. name is the author's nickname, for use in
 // error texts.
 func findMessageByAuthor(c Call, name string, selector chat.MessageSelector) (history.Message, error) {
-	a := c.actor()
 	selector.TooFewText = func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("%s has no message in %s that can be found.", texts.Shorten(name), a.PlaceTitle())
+			return lang.New("%s has no message in %s that can be found.", texts.Shorten(name), c.PlaceTitle())
 		}
-		return lang.New("Only %s of %s in %s can be found.", lang.Count(found, "message"), texts.Shorten(name), a.PlaceTitle())
+		return lang.New("Only %s of %s in %s can be found.", lang.Count(found, "message"), texts.Shorten(name), c.PlaceTitle())
 	}
-	return a.ResolveMessage(selector)
+	return c.ResolveMessage(selector)
 }
 
 // resolveMessageArg returns the message that the optional argument of /react or /raw refers to. The argument is a
 // nickname or a message index. The default is the selected message, or the last message if none is selected.
 func resolveMessageArg(c Call, word []string, selector chat.MessageSelector) (history.Message, error) {
-	a := c.actor()
 	selector.N = 1
 	switch {
 	case len(word) == 0 && c.Target.Picked():
-		return a.SelectedMessage()
+		return c.SelectedMessage()
 	case len(word) == 0:
 	case parseMessageIndex(word[0]) > 0:
 		selector.N = parseMessageIndex(word[0])
 	default:
-		author, err := a.ResolveOwner(word[0])
+		author, err := c.ResolveOwner(word[0])
 		if err != nil {
 			return history.Message{}, err
 		}
 		selector.Author = author.Owner
 		return findMessageByAuthor(c, word[0], selector)
 	}
-	return a.ResolveMessage(selector)
+	return c.ResolveMessage(selector)
 }

@@ -209,7 +209,7 @@ func (w *testCluster) setSetting(name setting.Name, value int64) {
 func (w *testCluster) newCall(name string) Call {
 	c, u := w.call, w.users[name]
 	c.Who, c.Key, c.Nick, c.Place, c.Width = u.who, u.who.First(), u.nick, u.place, 80
-	c.Room, c.With, c.Focus = u.room, u.with, u.focus
+	c.Room, c.PartnerNick, c.Focus = u.room, u.with, u.focus
 	c.Now, c.Searched, c.Archive = w.Wall(), u.searched, &w.Archive
 	c.Bookmark = u.bookmark
 	c.Kind = clientkind.Terminal
@@ -267,8 +267,8 @@ func (w *testCluster) mustConfirm(name, line string) Outcome {
 	if !asked.Refused || asked.Warned == "" {
 		w.t.Fatalf("%s types %s, and is not asked: %q", name, line, asked.Answer)
 	}
-	w.call.Warned = asked.Warned
-	defer func() { w.call.Warned = "" }()
+	w.call.PendingConfirmation = asked.Warned
+	defer func() { w.call.PendingConfirmation = "" }()
 	return w.mustRunAndApply(name, line)
 }
 

@@ -95,7 +95,7 @@ func userCommands() []Command {
 
 func runSlashNames(c Call) Outcome {
 	place := c.Place
-	if c.With != "" && c.Args == "" {
+	if c.PartnerNick != "" && c.Args == "" {
 		return answer(c.staleStateWarning() + Alone(c))
 	}
 	if c.Args != "" {
@@ -104,10 +104,10 @@ func runSlashNames(c Call) Outcome {
 			return refuse(c.Lang.Error(err))
 		}
 	}
-	if !c.actor().IsMemberOf(place) {
+	if !c.IsMemberOf(place) {
 		return refuse(notInRoomText(c, place))
 	}
-	readers := c.actor().PrivateRoomReaders(place)
+	readers := c.PrivateRoomReaders(place)
 	if c.Kind.IsTerminal() && len(readers) > 0 {
 		return answer(c.staleStateWarning() + texts.JoinSentences(c.Lang.Text("%s is private.", place), describeReaders(c, readers)))
 	}
@@ -135,7 +135,7 @@ func describeReaders(c Call, readers []record.Reader) string {
 
 // describeConnected counts and lists the connected members of a room.
 func describeConnected(c Call, place string) string {
-	connected := c.actor().ConnectedMembers(place)
+	connected := c.ConnectedMembers(place)
 	if len(connected) == 0 {
 		return c.Lang.Text("%s, 0: nobody is connected.", place)
 	}
@@ -174,7 +174,7 @@ func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 func runSlashWho(c Call) Outcome {
 	all := lookup.OnlineNames(c.View, nil)
 	var rows [][]string
-	for _, u := range c.actor().Users(all[:min(len(all), maxNamesListed)]) {
+	for _, u := range c.Users(all[:min(len(all), maxNamesListed)]) {
 		rows = append(rows, formatWhoTableRow(c.Lang, u))
 	}
 	text := c.formatTable([]render.Column{{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("CONNECTED"), Right: true}, {Title: c.Lang.Text("NODES")}, {Title: c.Lang.Text("AWAY")}}, rows)
@@ -249,7 +249,7 @@ func runWhois(c Call) Outcome {
 	if c.Args != "" {
 		name = c.words[0]
 	}
-	owned, err := c.actor().FindNickOrLookAlike(name)
+	owned, err := c.FindNickOrLookAlike(name)
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
@@ -270,7 +270,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
-	n.away, n.isAway = c.actor().VisibleAbsence(st, n.Owner)
+	n.away, n.isAway = c.VisibleAbsence(st, n.Owner)
 	n.muted = st.Hushed(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), lookup.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
@@ -342,9 +342,9 @@ func (n *whoisInfo) presenceText(c Call) string {
 	case !n.present && n.leftAt == 0:
 		return c.Lang.Text("not connected")
 	case !n.present && c.Kind.IsTerminal():
-		return c.Lang.Text("not connected, went offline at %s", c.actor().FormatDayAndTime(n.leftAt))
+		return c.Lang.Text("not connected, went offline at %s", c.FormatDayAndTime(n.leftAt))
 	case !n.present:
-		return c.Lang.Text("not connected, left at %s", c.actor().FormatDayAndTime(n.leftAt))
+		return c.Lang.Text("not connected, left at %s", c.FormatDayAndTime(n.leftAt))
 	case !n.isAway:
 		return c.Lang.Text("connected")
 	case n.away.Text == "":

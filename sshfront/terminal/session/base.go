@@ -200,8 +200,8 @@ func (b *base) commandContext() slash.Call {
 	c.NextUnread = b.timeline.NextUnread
 	c.Drafts = b.titlesOfPlacesWithDrafts
 	c.Round = b.cycleStart
-	c.Warned = b.pendingConfirmation
-	c.Sent = b.selector.sent
+	c.PendingConfirmation = b.pendingConfirmation
+	c.LastSent = b.selector.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()
 	}

@@ -38,7 +38,7 @@ func (c pairingCodeRedeemer) handleLoginInput(typed string) {
 
 // parseCode extracts a /key add code from the input at the nickname prompt, and reports whether there is one.
 func (c pairingCodeRedeemer) parseCode(typed string) (keycode.Code, bool) {
-	if code, open := slash.OpenCode(c.commandContext(), typed); open {
+	if code, open := c.commandContext().FindPendingKeyCode(typed); open {
 		return code, true
 	}
 	if code, is := keycode.Parse(typed); is && c.lifecycle.lastActivePhase() == needsCode {
@@ -56,7 +56,7 @@ func (c pairingCodeRedeemer) codeFromUsername() (keycode.Code, bool) {
 	if _, is := keycode.Parse(c.client.User()); !is {
 		return "", false
 	}
-	return slash.OpenCode(c.commandContext(), c.client.User())
+	return c.commandContext().FindPendingKeyCode(c.client.User())
 }
 
 // redeemAtLogin redeems a code that was given instead of a nickname, asking the user for confirmation if necessary.

@@ -316,19 +316,19 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 
 // CommandContext returns the information about the terminal and its place that slash commands need.
 func (t *Timeline) CommandContext() slash.Call {
-	c := slash.CallOf(t.user.Actor())
+	c := slash.Call{Actor: t.user.Actor()}
 	if t.user.Access.Reads(t.Place) { // Commands must not read from a place that the user has lost access to.
 		c.Place = t.Place
 	}
 	c.Room = t.Room
-	c.With = t.With
+	c.PartnerNick = t.With
 	c.Focus = t.Focus
-	c.Wrote = t.LastDirectSender
+	c.LastDirectMessage = t.LastDirectSender
 	c.Seen = t.reading.LastPrinted
 	c.Read = t.reading.LocalPosition
 	c.Unanswered = func(place string) string { return t.unread.places[place].String() }
 	c.Now, c.Searched = t.screen.Now(), t.LastSearch
-	c.Deleted, c.Bookmark = t.LastDeletion, t.historyCursor
+	c.LastDeletion, c.Bookmark = t.LastDeletion, t.historyCursor
 	c.Lang = t.screen.Prefs.Lang
 	c.Width = t.screen.Columns()
 	c.Clock = t.screen.FormatTime
