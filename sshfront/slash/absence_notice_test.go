@@ -18,8 +18,8 @@ func (w *testCluster) postAndGetNotice(name, text string) string {
 	c := w.newCall(name)
 	c.Now = time.Time{} // unset, as it is for the send command and for bots
 	out := postText(c, text, false)
-	w.mustApplyAsUser(name, out.Propose)
-	return out.Done()
+	w.mustApplyAsUser(name, out.Command)
+	return out.Note()
 }
 
 func (w *testCluster) wantNotice(name, text, want string) {
@@ -86,7 +86,7 @@ func TestEditThatMentionsAbsentUserNotifiesSender(t *testing.T) {
 	w := newDevRoom(t, "alice", "bob", "carol")
 	edit := func(line, want string) {
 		t.Helper()
-		if got := w.mustRunAndApply("alice", line).Done(); got != want {
+		if got := w.mustRunAndApply("alice", line).Note(); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
@@ -110,9 +110,9 @@ func TestReplyToAbsentUserNotifiesSender(t *testing.T) {
 	w.mustRunAndApply("bob", "/away")
 	for _, want := range []string{"bob is away", ""} {
 		out := postText(c, "I can", false)
-		w.mustApplyAsUser("alice", out.Propose)
-		if out.Done() != want {
-			t.Errorf("%q, want %q", out.Done(), want)
+		w.mustApplyAsUser("alice", out.Command)
+		if out.Note() != want {
+			t.Errorf("%q, want %q", out.Note(), want)
 		}
 	}
 }
@@ -149,9 +149,9 @@ func TestAbsenceNoticesAreBounded(t *testing.T) {
 	c, views := w.newCall("alice"), 0
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	out := postText(c, strings.Join(all[:300], " "), false)
-	w.mustApplyAsUser("alice", out.Propose)
+	w.mustApplyAsUser("alice", out.Command)
 	const maxNotes, maxNoted = 3, 10 // limits on notices per message, and on users whose history is searched
-	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is connected.") || views > 2*maxNoted {
+	if got := out.Note(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is connected.") || views > 2*maxNoted {
 		t.Errorf("%d looks: %s", views, got)
 	}
 }

@@ -37,8 +37,8 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 		t.Helper()
 		out, a := w.runAndApply(name, line)
 		got := out.Answer
-		if out.Done != nil && a.Code == fsm.OK {
-			got = out.Done()
+		if out.Note != nil && a.Code == fsm.OK {
+			got = out.Note()
 		}
 		if got != want {
 			t.Errorf("%s: %q", line, got)

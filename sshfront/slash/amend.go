@@ -196,7 +196,7 @@ func deleteSearchHit(c Call, n int) Outcome {
 	out := deletionOutcome(c, c.Delete(r), r.Message)
 	// a program gets a confirmation only if it will not see the deletion event
 	if _, private := chat.Partner(r.Place, c.Who); !c.Kind.IsTerminal() && r.Place != c.Place && (!private || c.Focus) {
-		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
+		out.Note = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
 	return out
 }

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/history"
+	"moniker/sshfront/chat/chathistory"
 )
 
 func TestUserCanEditAndDeleteOwnMessages(t *testing.T) {
@@ -160,7 +161,7 @@ func TestTombstonesAreCollapsed(t *testing.T) {
 	w.post("bob", "#ops", "buy")
 	for _, m := range slices.Clone(w.State.History().Last("#ops", 100)) {
 		if m.From == identityOf("bob") {
-			w.mustApplyAsUser("alice", w.newCall("alice").Delete(Said{Place: "#ops", Message: m}).Command)
+			w.mustApplyAsUser("alice", w.newCall("alice").Delete(chathistory.Said{Place: "#ops", Message: m}).Command)
 		}
 	}
 	if got := joinMessageTexts(WithoutDeleted(w.State.History().Last("#ops", 100))); got != "first last " {

@@ -38,8 +38,8 @@ func newBusyRoom(t *testing.T) *testCluster {
 func (w *testCluster) describeOutcome(line string) string {
 	out := w.run("alice", line)
 	var proposed fsm.Command
-	if out.Propose != nil {
-		proposed = out.Propose(id.Session{}, 0)
+	if out.Command != nil {
+		proposed = out.Command(id.Session{}, 0)
 	}
 	answer := out.Answer
 	if strings.HasPrefix(out.Warned, "/forget ") { // the confirmation has a random code
@@ -87,7 +87,7 @@ func TestExtraArgumentIsNeverSilentlyIgnored(t *testing.T) {
 			}
 			out := w.run("alice", line+" surplus")
 			if !out.Refused && w.describeOutcome(line+" surplus") == w.describeOutcome(line) &&
-				(out.Done == nil || !strings.Contains(out.Done(), "surplus")) && cmd.Name != "search" {
+				(out.Note == nil || !strings.Contains(out.Note(), "surplus")) && cmd.Name != "search" {
 				t.Errorf("%s surplus: %s", line, w.describeOutcome(line))
 			}
 		}
@@ -123,7 +123,7 @@ func TestFreeTextStaysAsTyped(t *testing.T) {
 	w := newBusyRoom(t)
 	for _, text := range []string{`"2" is it`, `"#dev" is over`, `don't "go`, `a\ b --for 'x'`, `“quoted”`} {
 		for _, head := range []string{"/me", "/msg bob", "/msg\u00a0“bob”\t", "/reply", "/edit", "/edit 2", "/topic", "/away", "/set bio"} {
-			if out := w.run("alice", head+" "+text); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != text {
+			if out := w.run("alice", head+" "+text); out.Command == nil || commandText(out.Command(id.Session{}, 0)) != text {
 				t.Errorf("%s %s: %s", head, text, w.describeOutcome(head+" "+text))
 			}
 		}
@@ -159,13 +159,13 @@ func TestBanAndMuteCommandsReportParsedDuration(t *testing.T) {
 	} {
 		for _, line := range []string{"/mute bob " + args, "/ban bob " + args} {
 			out := w.run("alice", line)
-			if out.Propose == nil {
+			if out.Command == nil {
 				t.Errorf("%s: %s", line, out.Answer)
 				continue
 			}
-			got := out.Propose(id.Session{}, 0).(fsm.RoomBan)
-			if got.For != want.d || got.Reason != want.reason || !strings.HasSuffix(out.Done(), " #crew "+want.said+".") {
-				t.Errorf("%s: %+v, %q", line, got, out.Done())
+			got := out.Command(id.Session{}, 0).(fsm.RoomBan)
+			if got.For != want.d || got.Reason != want.reason || !strings.HasSuffix(out.Note(), " #crew "+want.said+".") {
+				t.Errorf("%s: %+v, %q", line, got, out.Note())
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func TestIRCStyleArgumentsAreAcceptedOrExplained(t *testing.T) {
 	})
 	w.wantAnswer("alice", "/topic #dev", "Topic: builds (alice)")
 	for line, want := range map[string]string{"/topic #1 is speed": "#1 is speed", "/topic #crew #dev is closed": "#dev is closed"} {
-		if out := w.run("alice", line); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != want {
+		if out := w.run("alice", line); out.Command == nil || commandText(out.Command(id.Session{}, 0)) != want {
 			t.Errorf("%s: %s", line, w.describeOutcome(line))
 		}
 	}

@@ -19,7 +19,7 @@ const (
 // openedRoom is a cluster in which #crew was private and is now open.
 type openedRoom struct {
 	*testCluster
-	before Target // the target of a line that alice began while the room was private
+	before chat.Target // the target of a line that alice began while the room was private
 }
 
 func newOpenedRoom(t *testing.T) openedRoom {
@@ -27,7 +27,7 @@ func newOpenedRoom(t *testing.T) openedRoom {
 	w.connectBot("tea", "poll", chat.RollCommand)
 	w.join("tea", "#crew")
 	w.mustApplyAsUser("alice", fsm.SetPrivate{Room: "#crew", On: true}.By)
-	before := Target{PrivateRoom: chat.PrivateRoomJoinEvent(w.State, "#crew", identityOf("alice"))}
+	before := chat.Target{PrivateRoom: chat.PrivateRoomJoinEvent(w.State, "#crew", identityOf("alice"))}
 	w.mustApplyAsUser("alice", fsm.SetPrivate{Room: "#crew"}.By)
 	return openedRoom{w, before}
 }
@@ -40,10 +40,10 @@ func (w openedRoom) runBegunBefore(l Line) Outcome {
 
 // writesSecretToRoom reports whether an outcome proposes a command that names the room and has the secret word.
 func writesSecretToRoom(out Outcome) bool {
-	if out.Propose == nil {
+	if out.Command == nil {
 		return false
 	}
-	proposed := fmt.Sprintf("%#v", out.Propose(id.Session{}, 0))
+	proposed := fmt.Sprintf("%#v", out.Command(id.Session{}, 0))
 	return strings.Contains(proposed, secretWord) && strings.Contains(proposed, `"#crew"`)
 }
 
@@ -91,7 +91,7 @@ func TestNoCommandWritesTextToRoomThatWasOpenedMeanwhile(t *testing.T) {
 
 func TestNewCommandWithFreeTextIsCheckedByDefault(t *testing.T) {
 	w := newOpenedRoom(t)
-	run := func(c Call) Outcome { return Outcome{Propose: fsm.SetTopic{Room: c.Place, Text: c.Args}.By} }
+	run := func(c Call) Outcome { return Outcome{Command: fsm.SetTopic{Room: c.Place, Text: c.Args}.By} }
 	for name, tc := range map[string]struct {
 		cmd   Command
 		leaks bool
@@ -119,10 +119,10 @@ func TestLineForOpenedRoomIsReturned(t *testing.T) {
 		lines = append(lines, Parse(typed))
 	}
 	for _, l := range lines {
-		if out := w.runBegunBefore(l); !out.Refused || !out.Returns || out.Propose != nil || out.Answer != openedText {
+		if out := w.runBegunBefore(l); !out.Refused || !out.Returns || out.Command != nil || out.Answer != openedText {
 			t.Errorf("%s: the outcome is %+v", l.Typed, out)
 		}
-		if out := l.Run(w.newCall("alice")); out.Propose == nil {
+		if out := l.Run(w.newCall("alice")); out.Command == nil {
 			t.Errorf("%s, begun after the opening: %q", l.Typed, out.Answer)
 		}
 	}

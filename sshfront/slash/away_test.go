@@ -18,8 +18,8 @@ func TestSenderIsNotifiedOnceThatRecipientIsAway(t *testing.T) {
 	wantNotice := func(line, want string) {
 		t.Helper()
 		out, a := w.runAndApply("alice", line)
-		if a.Code != fsm.OK || out.Done() != want {
-			t.Errorf("%s: answered %d, told %q, want %q", line, a.Code, out.Done(), want)
+		if a.Code != fsm.OK || out.Note() != want {
+			t.Errorf("%s: answered %d, told %q, want %q", line, a.Code, out.Note(), want)
 		}
 	}
 	wantNotice("/msg carol hello", "carol is away 9 min: lunch with bob")

@@ -28,8 +28,8 @@ func (w *testCluster) setBotCommands(name string, commands ...string) {
 
 // receivingBot returns the nickname of the bot that would receive a user's line, or "".
 func (w *testCluster) receivingBot(user, line string) string {
-	if out := w.run(user, line); out.Propose != nil {
-		c, _ := out.Propose(w.users[user].session, w.users[user].token).(fsm.CallBot)
+	if out := w.run(user, line); out.Command != nil {
+		c, _ := out.Command(w.users[user].session, w.users[user].token).(fsm.CallBot)
 		for name, u := range w.users {
 			if u.who == c.Bot {
 				return name

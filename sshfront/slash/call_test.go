@@ -28,7 +28,7 @@ func TestCallIsParsedLikeMsg(t *testing.T) {
 func TestCallSendsOnlyToUserWhoIsNamed(t *testing.T) {
 	w := newBotCluster(t)
 	w.connect("bob", 1)
-	post, _ := w.run("alice", "/call bob wake up").Propose(w.users["alice"].session, w.users["alice"].token).(fsm.Post)
+	post, _ := w.run("alice", "/call bob wake up").Command(w.users["alice"].session, w.users["alice"].token).(fsm.Post)
 	if post.To != "bob" || post.Owner != w.users["bob"].who || post.Room != "" || post.Text != "wake up" || post.Form != fsm.Call {
 		t.Errorf("the proposal is %+v", post)
 	}
@@ -40,7 +40,7 @@ func TestCallSendsOnlyToUserWhoIsNamed(t *testing.T) {
 		"/cal bob secret":    "Do you mean /call?",
 	} {
 		out := w.run("alice", line)
-		if !out.Refused || out.Propose != nil || out.Go != "" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "secret") {
+		if !out.Refused || out.Command != nil || out.Go != "" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "secret") {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

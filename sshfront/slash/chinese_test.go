@@ -22,8 +22,8 @@ func runInChinese(w *testCluster, name, line string, width int) string {
 	c := w.newCall(name)
 	c.Lang, c.Width = lang.Chinese, width
 	out := Parse(line).Run(c)
-	if out.Done != nil {
-		return out.Answer + out.Done()
+	if out.Note != nil {
+		return out.Answer + out.Note()
 	}
 	return out.Answer
 }

@@ -9,12 +9,8 @@ import (
 	"unicode"
 
 	"moniker/fsm"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/chat/keycode"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/amount"
@@ -52,44 +48,13 @@ type Call struct {
 	words   []string // the arguments split into words; unset if the command takes free text
 }
 
-// Outcome describes the actions that the caller must perform after a command runs. Fields that do not apply are zero.
-type Outcome struct {
-	Answer  string                                 // reply text, shown only to the calling user
-	Refused bool                                   // the command was refused, and the Answer field gives the reason
-	Returns bool                                   // restore the refused line to the prompt, because its audience is uncertain
-	Shown   []Said                                 // messages to list before the reply text
-	Bold    []string                               // words to show in bold in the listed messages
-	Search  *search.Recall                         // cursor of the search that found the listed messages
-	Raw     *history.Message                       // a message to show as it was typed
-	Draft   string                                 // text to put in the prompt
-	Pick    id.Event                               // message that the draft edits, or message to select after switching places
-	Take    *lease.Nick                            // nickname to claim for the session
-	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
-	Go      string                                 // place to switch to after the proposal is accepted
-	With    string                                 // current nickname of the conversation partner, after any switch of place; empty for a room or if unchanged
-	Focus   Focus                                  // how the user's focus changes
-	Done    func() string                          // called after the proposal is accepted; returns text to show the user, or ""
-	Code    keycode.Code                           // "/key add" code to redeem for the key that the user logged in with
-	Warned  string                                 // identifies a warning that the user can confirm with the next line
-	Quit    bool                                   // end the session
-	GiveUp  bool                                   // also release the session's nickname when quitting
-
-	Bookmark *Bookmark // cursor for the page that follows the listed messages
-
-	ListUnread bool // also list the unread mentions that are not in the Shown field
-	TryDesktop bool // send a test desktop notification in every supported format, and a test push if push is on
-	OfferScan  bool // end the reply, or the text of Done, with a QR code of the user's push address
-
-	// These fields are passed through to chat.Change.
-	audit            func() string
-	hasLateCallWord  bool
-	nextStep         func() (chat.Change, error)
-	afterRefusal     func(reason string) (chat.Change, error)
-	skippedStepsText string
+// readPositionFunc returns the function that looks up the caller's read position in a place, or nil if there is none.
+func (c Call) readPositionFunc() func(place string) id.Event {
+	if c.Read != nil {
+		return c.Read
+	}
+	return c.Seen
 }
-
-// Said is a message together with the place where it was posted.
-type Said = chathistory.Said
 
 // Command is an entry in the table of commands.
 type Command struct {
@@ -228,7 +193,7 @@ type Line struct {
 	Command bool     // the line is a slash command
 	ID      string   // idempotency key that prevents a retry from posting twice; may be empty
 	Form    fsm.Form // markup format of the message
-	Target  Target
+	Target  chat.Target
 	Key     string // keyboard shortcut that produced the line, if any; see ParseKey
 	Draft   string // prompt text when the shortcut was pressed
 
@@ -425,7 +390,7 @@ func (l Line) Run(c Call) Outcome {
 	c.Form = l.Form
 	c.Target = l.Target
 	out := l.dispatch(c)
-	if out.Propose == nil || (l.known && !l.command.writesTextToPlace() && !isTakenByBot(c, l.command)) {
+	if out.Command == nil || (l.known && !l.command.writesTextToPlace() && !isTakenByBot(c, l.command)) {
 		return out
 	}
 	if err := c.CheckStillPrivate(); err != nil {

@@ -15,7 +15,7 @@ func TestNoArgCommandsRefuseArguments(t *testing.T) {
 		}
 		for _, args := range []string{" now", "  a b"} {
 			got := w.run("alice", "/"+cmd.Name+args)
-			if !got.Refused || got.Quit || got.Propose != nil || !strings.HasPrefix(got.Answer, "/"+cmd.Name+" takes no arguments.\n/"+cmd.Name+"   ") {
+			if !got.Refused || got.Quit || got.Command != nil || !strings.HasPrefix(got.Answer, "/"+cmd.Name+" takes no arguments.\n/"+cmd.Name+"   ") {
 				t.Errorf("/%s%s: %+v", cmd.Name, args, got)
 			}
 		}
@@ -121,7 +121,7 @@ func TestReadOnlyCommandsHaveNoSideEffects(t *testing.T) {
 				continue
 			}
 			got := l.Run(w.newCall("alice"))
-			if got.Propose != nil || got.Take != nil || got.Go != "" || got.Focus != 0 || got.Quit || got.Code != "" {
+			if got.Command != nil || got.Take != nil || got.Go != "" || got.Focus != 0 || got.Quit || got.Code != "" {
 				t.Errorf("%s: %+v", l.Typed, got)
 			}
 		}

@@ -44,8 +44,8 @@ func runHostKey(c Call) Outcome {
 	case done:
 		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.New.Print}
 		return Outcome{
-			Propose: func(id.Session, id.Token) fsm.Command { return learn },
-			Done: func() string {
+			Command: func(id.Session, id.Token) fsm.Command { return learn },
+			Note: func() string {
 				return c.Lang.Text("You get no more reminders with this key. Add the host key on your other machines, too, " +
 					"and again if you begin to use another name or port of the chat.")
 			},

@@ -35,14 +35,14 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 		t.Errorf("bob reads %d", got)
 	}
 	const unheard = "You ignore mallory and will not see an answer. /unignore mallory ends that."
-	if out, _ := w.runAndApply("alice", "/msg mallory why"); out.Done() != unheard {
-		t.Errorf("%q", out.Done())
+	if out, _ := w.runAndApply("alice", "/msg mallory why"); out.Note() != unheard {
+		t.Errorf("%q", out.Note())
 	}
 	w.runAndApply("alice", "/query mallory")
 	if got := Alone(w.newCall("alice")); got != "DM with mallory. "+unheard {
 		t.Errorf("%q", got)
 	}
-	if got := postText(w.newCall("alice"), "and why", false).Done(); got != unheard {
+	if got := postText(w.newCall("alice"), "and why", false).Note(); got != unheard {
 		t.Errorf("%q", got)
 	}
 	w.runAndApply("alice", "/query")

@@ -149,8 +149,8 @@ func addKey(c Call) Outcome {
 		note += "\n" + c.Lang.Text("Only a key that is on the allowlist already can use this code:") + "\n"
 	}
 	return Outcome{
-		Propose: fsm.OpenCode{Proof: proof}.By,
-		Done: func() string {
+		Command: fsm.OpenCode{Proof: proof}.By,
+		Note: func() string {
 			return note + "  " + code.String() + "\n" + c.Lang.Text("Connect from the new device within %s, and enter this code as the nickname or "+
 				"as /key CODE. It works once. Keep it secret: it gives access to your account.", texts.RoundedDuration(keyring.CodeLife))
 		},
@@ -190,8 +190,8 @@ func removeKey(c Call, start string) Outcome {
 		}
 	})
 	return Outcome{
-		Propose: fsm.RemoveKey{Key: key}.By,
-		Done: func() string {
+		Command: fsm.RemoveKey{Key: key}.By,
+		Note: func() string {
 			return c.Lang.Text("This key can no longer log in, and its sessions are closed:\n  %s%s", key, closed)
 		},
 	}

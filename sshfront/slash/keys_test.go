@@ -39,7 +39,7 @@ func TestKeyCanBeAddedWithOneTimeCodeAndThenRemoved(t *testing.T) {
 	}
 	phone := id.Fingerprint(identityOf("phone"))
 	out := w.run("alice", "/key "+strings.ToLower(code.String()))
-	if out.Code != code || out.Propose != nil {
+	if out.Code != code || out.Command != nil {
 		t.Errorf("a code comes to %+v", out)
 	}
 	w.setClock("10:35:00")
@@ -93,11 +93,11 @@ func TestPairingCodeIsNotPostedAsMessage(t *testing.T) {
 	w.mustRunAndApply("alice", "/key add")
 	const want = "That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT\nTo send it as a message, put a word before it."
 	for _, emote := range []bool{false, true} {
-		if out := postText(w.newCall("alice"), "k7qm 2xwd 9fht", emote); !out.Refused || out.Propose != nil || out.Answer != want {
+		if out := postText(w.newCall("alice"), "k7qm 2xwd 9fht", emote); !out.Refused || out.Command != nil || out.Answer != want {
 			t.Errorf("it comes to %+v", out)
 		}
 	}
-	if out := postText(w.newCall("alice"), "mine was K7QM 2XWD 9FHT", false); out.Refused || out.Propose == nil {
+	if out := postText(w.newCall("alice"), "mine was K7QM 2XWD 9FHT", false); out.Refused || out.Command == nil {
 		t.Errorf("it comes to %+v", out)
 	}
 }
@@ -122,7 +122,7 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 	c := w.newCall("alice")
 	c.Who, c.Key, c.Nick = carol, carol.First(), mustParseNick(t, "carol")
 	for _, line := range []string{"/key", "/key add", "/key K7QM 2XWD 9FHT", "/register", "/unregister"} {
-		if out := Parse(line).Run(c); !out.Refused || out.Propose != nil || out.Code != "" || !strings.HasPrefix(out.Answer, "You are a guest") {
+		if out := Parse(line).Run(c); !out.Refused || out.Command != nil || out.Code != "" || !strings.HasPrefix(out.Answer, "You are a guest") {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

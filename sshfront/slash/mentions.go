@@ -57,7 +57,7 @@ func showMentions(c Call) Outcome {
 	found := findMentions(c, &b)
 	out := Outcome{Bookmark: &b, ListUnread: c.Args == ""}
 	for _, hit := range found.shown {
-		out.Shown = append(out.Shown, Said{Place: hit.Place, Message: hit.Message})
+		out.Shown = append(out.Shown, chathistory.Said{Place: hit.Place, Message: hit.Message})
 	}
 	unread := len(filterUnread(found.hits))
 	switch {

@@ -257,7 +257,7 @@ func returnToRoom(c Call) Outcome {
 	if in {
 		return Outcome{Go: to}
 	}
-	return Outcome{Go: to, Propose: chat.JoinCommand(to).By}
+	return Outcome{Go: to, Command: chat.JoinCommand(to).By}
 }
 
 // Alone returns the banner of a direct conversation, which names the partner and states whether they are connected.

@@ -17,7 +17,7 @@ func TestMsgCommandProposesDirectMessage(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/msg", "/msg : hi"} {
-		if got := w.run("alice", line); got.Propose != nil || !got.Refused {
+		if got := w.run("alice", line); got.Command != nil || !got.Refused {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}
@@ -40,16 +40,16 @@ func TestMsgCommandReportsOfflineRecipient(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	out, a := w.runAndApply("alice", "/msg bob hello")
-	if a.Code != fsm.OK || out.Done() != "" {
-		t.Errorf("%+v, %q", a, out.Done())
+	if a.Code != fsm.OK || out.Note() != "" {
+		t.Errorf("%+v, %q", a, out.Note())
 	}
 	w.disconnect("bob")
 	out, a = w.runAndApply("alice", "/msg BOB hello")
-	if got := out.Done(); a.Code != fsm.OK || got != "bob is offline and will see this at the next login." {
+	if got := out.Note(); a.Code != fsm.OK || got != "bob is offline and will see this at the next login." {
 		t.Errorf("%+v, %q", a, got)
 	}
 	w.connect("bob", 1) // bob reconnects before the cluster's response arrives
-	if got := out.Done(); got != "" {
+	if got := out.Note(); got != "" {
 		t.Errorf("%q", got)
 	}
 }
@@ -63,7 +63,7 @@ func TestMsgCommandRequiresExactNick(t *testing.T) {
 		"/msg zed hello":   "No user has the nickname zed. /names shows who is connected.",
 		"/msg B0B hello":   "No user has the nickname B0B, but bob looks like it. To write to that user: /msg bob TEXT",
 	} {
-		if got := w.run("alice", line); got.Propose != nil || got.Answer != want {
+		if got := w.run("alice", line); got.Command != nil || got.Answer != want {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
@@ -80,10 +80,10 @@ func TestSlashMePostsEmote(t *testing.T) {
 func (w *testCluster) proposedPostForCommand(name, line string) fsm.Post {
 	w.t.Helper()
 	out, p := w.run(name, line), w.users[name]
-	if out.Propose == nil {
+	if out.Command == nil {
 		w.t.Fatalf("%s: %+v", line, out)
 	}
-	c := out.Propose(p.session, p.token).(fsm.Post)
+	c := out.Command(p.session, p.token).(fsm.Post)
 	if c.Session != p.session || c.Token != p.token {
 		w.t.Errorf("%s: %+v", line, c)
 	}
@@ -94,10 +94,10 @@ func (w *testCluster) proposedPostForText(name, text string) fsm.Post {
 	w.t.Helper()
 	p := w.users[name]
 	out := postText(w.newCall(name), text, false)
-	if out.Propose == nil {
+	if out.Command == nil {
 		w.t.Fatalf("%q is not said: %s", text, out.Answer)
 	}
-	return out.Propose(p.session, p.token).(fsm.Post)
+	return out.Command(p.session, p.token).(fsm.Post)
 }
 
 func TestReplyGoesToLastDirectMessageSender(t *testing.T) {
@@ -175,7 +175,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	w.users["alice"].place, w.users["alice"].room = "#ops", "#ops"
 	conversation := "@" + string(identityOf("alice")) + "|" + string(identityOf("bob"))
 	for _, line := range []string{"/query BOB", "/query @bob", "/join @bob", "/msg bob"} {
-		if out := w.run("alice", line); out.Go != conversation || out.With != "bob" || out.Propose != nil || Parse(line).Says() {
+		if out := w.run("alice", line); out.Go != conversation || out.With != "bob" || out.Command != nil || Parse(line).Says() {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
@@ -190,16 +190,16 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/query", "/part"} {
-		if out := w.run("alice", line); out.Go != "#ops" || out.With != "" || out.Propose != nil {
+		if out := w.run("alice", line); out.Go != "#ops" || out.With != "" || out.Command != nil {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
-	if out := w.run("alice", "/join lobby"); out.Go != "#lobby" || out.Propose == nil {
+	if out := w.run("alice", "/join lobby"); out.Go != "#lobby" || out.Command == nil {
 		t.Errorf("%+v", out)
 	}
 	p := w.users["alice"]
 	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
-	if out := w.run("alice", "/query"); out.Go != "#lobby" || out.Propose != nil {
+	if out := w.run("alice", "/query"); out.Go != "#lobby" || out.Command != nil {
 		t.Errorf("after leaving the room before: %+v", out)
 	}
 	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})

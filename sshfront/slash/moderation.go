@@ -191,8 +191,8 @@ func makeCurrentRoomPrivate(c Call) Outcome {
 	out := c.toOutcome(c.SetPrivate(true))
 	switch {
 	case out.Refused || !c.Kind.CanConfirm():
-	case out.Propose != nil:
-		out.Done = readers
+	case out.Command != nil:
+		out.Note = readers
 	default:
 		out.Answer = texts.JoinSentences(out.Answer, readers())
 	}

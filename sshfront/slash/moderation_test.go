@@ -53,7 +53,7 @@ func TestKickWithdrawsInvitation(t *testing.T) {
 	w.mustRunAndApply("alice", "/private")
 	w.wantAnswer("alice", "/kick carol", "carol is not in #ops.")
 	w.mustRunAndApply("alice", "/invite carol")
-	if out, a := w.runAndApply("alice", "/kick carol"); a.Code != fsm.OK || out.Done() != "carol is no longer invited to #ops." {
+	if out, a := w.runAndApply("alice", "/kick carol"); a.Code != fsm.OK || out.Note() != "carol is no longer invited to #ops." {
 		t.Errorf("%+v, %v", out, a.Code)
 	}
 	if _, a := w.runAndApply("carol", "/join ops"); a.Code != fsm.Uninvited {
@@ -73,9 +73,9 @@ func TestBansCommandListsClusterWideMutes(t *testing.T) {
 	w.wantAnswer("alice", "/unban bob", "bob is not banned from #ops. /bans lists who is.")
 	w.wantAnswer("alice", "/unmute carol", "carol is not muted in #ops. /bans lists who is.") // carol is not in #ops
 	w.mustRunAndApply("alice", "/mute bob")
-	if out, a := w.runAndApply("alice", "/unmute bob"); a.Code != fsm.OK || out.Done() !=
+	if out, a := w.runAndApply("alice", "/unmute bob"); a.Code != fsm.OK || out.Note() !=
 		"bob is no longer muted in #ops, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove bob" {
-		t.Errorf("%v: %s", a.Code, out.Done())
+		t.Errorf("%v: %s", a.Code, out.Note())
 	}
 }
 
@@ -157,11 +157,11 @@ func TestMuteCommandReportsReplacingExistingMute(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustRunAndApply("alice", "/mute bob 1h too loud")
 	out, _ := w.runAndApply("alice", "/mute bob")
-	if got := out.Done(); got != "bob is muted in #ops without an end. This replaces the mute by alice for 1 h more: too loud." {
+	if got := out.Note(); got != "bob is muted in #ops without an end. This replaces the mute by alice for 1 h more: too loud." {
 		t.Errorf("%q", got)
 	}
 	out, _ = w.runAndApply("alice", "/mute bob 5m")
-	if got := out.Done(); got != "bob is muted in #ops for 5 min. This replaces the mute without an end by alice." {
+	if got := out.Note(); got != "bob is muted in #ops for 5 min. This replaces the mute without an end by alice." {
 		t.Errorf("%q", got)
 	}
 }
@@ -195,7 +195,7 @@ func newRoomWithReclaimedNick(t *testing.T) (w *testCluster, former, lena id.Ide
 func TestInviteResolvesNickToCurrentOwner(t *testing.T) {
 	w, _, lena := newRoomWithReclaimedNick(t)
 	out, a := w.runAndApply("alice", "/invite lena")
-	if a.Code != fsm.OK || out.Done() != "lena is invited to #crew." {
+	if a.Code != fsm.OK || out.Note() != "lena is invited to #crew." {
 		t.Fatalf("%+v, %v", out, a.Code)
 	}
 	w.mustRunAndApply("lena", "/join crew")
@@ -210,7 +210,7 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 	note := " A member who was lena before has the key " + key + ", which you can type instead of the nickname."
 	w.wantAnswer("alice", "/kick lena", "lena is not in #crew."+note)
 	w.wantAnswer("alice", "/op lena", "lena is not in #crew."+note)
-	if out, a := w.runAndApply("alice", "/ban lena"); a.Code != fsm.OK || out.Done() != "lena is banned from #crew without an end."+note {
+	if out, a := w.runAndApply("alice", "/ban lena"); a.Code != fsm.OK || out.Note() != "lena is banned from #crew without an end."+note {
 		t.Errorf("%+v, %v", out, a.Code)
 	}
 	if _, banned := w.State.Barred("#crew", ban.Out, lena); !banned {

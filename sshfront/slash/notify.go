@@ -88,7 +88,7 @@ func runNotify(c Call) Outcome {
 		c.View(func(st *fsm.State) { level = st.Profiles().Of(c.Who).Notify(name) })
 		return answer(describeNotifyLevel(c, name, level))
 	}
-	return Outcome{Propose: fsm.SetNotify{Room: name, Level: level}.By, Done: func() string { return describeNotifyLevel(c, name, level) }}
+	return Outcome{Command: fsm.SetNotify{Room: name, Level: level}.By, Note: func() string { return describeNotifyLevel(c, name, level) }}
 }
 
 func describeNotifyLevel(c Call, name string, level profile.Notify) string {

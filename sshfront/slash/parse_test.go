@@ -51,19 +51,19 @@ func TestFullWidthArgumentsAreNormalizedExceptInFreeText(t *testing.T) {
 		"/msg ＠小红 １：你好！　ＯＫ": "１：你好！　ＯＫ", "、me　笑了！": "笑了！", "/edit １ ３！": "３！", "/away　午饭！": "午饭！", "/set ｂｉｏ ３！": "３！",
 	} {
 		out := w.run("alice", line)
-		if out.Propose == nil {
+		if out.Command == nil {
 			t.Errorf("%s: %+v", line, out)
 			continue
 		}
 		p := w.users["alice"]
-		if got := commandText(out.Propose(p.session, p.token)); got != want {
+		if got := commandText(out.Command(p.session, p.token)); got != want {
 			t.Errorf("%s says %q, want %q", line, got, want)
 		}
 	}
 	if out, a := w.runAndApply("alice", "/join ＃运维"); a.Code != fsm.OK || out.Go != "#运维" {
 		t.Errorf("%+v", out)
 	}
-	if out := w.run("alice", "/topic　１２！"); out.Propose == nil || commandText(out.Propose(id.Session{}, 0)) != "１２！" {
+	if out := w.run("alice", "/topic　１２！"); out.Command == nil || commandText(out.Command(id.Session{}, 0)) != "１２！" {
 		t.Errorf("%+v", out)
 	}
 	if _, a := w.runAndApply("alice", "/set ｂｅｌｌ　ｏｆｆ"); a.Code != fsm.OK {
@@ -122,7 +122,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			if (i+j)%stride != 0 {
 				continue
 			}
-			if out := postText(w.newCall("alice"), line, false); !out.Refused || out.Propose != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
+			if out := postText(w.newCall("alice"), line, false); !out.Refused || out.Command != nil || !strings.Contains(out.Answer, "To use it: /key "+code.String()) {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}
@@ -134,7 +134,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			if (i+j)%stride != 0 {
 				continue
 			}
-			if out := w.run("alice", line); !out.Refused || out.Propose != nil || out.Take != nil {
+			if out := w.run("alice", line); !out.Refused || out.Command != nil || out.Take != nil {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}

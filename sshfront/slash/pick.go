@@ -56,7 +56,7 @@ func pickLowestMessage(c Call) Outcome {
 }
 
 // pickMessage goes to the place of a message, and selects it.
-func pickMessage(c Call, m Said) Outcome {
+func pickMessage(c Call, m chathistory.Said) Outcome {
 	there := c.WithPlace(m.Place)
 	if there.PartnerNick == "" && !room.Valid(m.Place) {
 		return c.refusef("That message is in a DM with a user who no longer has a nickname.")
@@ -69,22 +69,22 @@ func pickMessage(c Call, m Said) Outcome {
 }
 
 // loadSearchHit returns the message of hit n of the last search.
-func loadSearchHit(c Call, n int) (Said, error) {
+func loadSearchHit(c Call, n int) (chathistory.Said, error) {
 	at := searchHitID(c, n)
 	if at.IsZero() {
-		return Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
+		return chathistory.Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
 	return loadMessage(c, at)
 }
 
 // loadMessage returns a message of any age from any of the user's places. For a deleted message, it returns the place
 // and an error.
-func loadMessage(c Call, at id.Event) (Said, error) {
+func loadMessage(c Call, at id.Event) (chathistory.Said, error) {
 	rows, missing := c.HistoryReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
-		return Said{}, missing.ExplainUnavailable()
+		return chathistory.Said{}, missing.ExplainUnavailable()
 	}
-	var m Said
+	var m chathistory.Said
 	if len(rows) > 0 {
 		m = chathistory.MessagesWithPlaces(rows)[0]
 	}
@@ -96,7 +96,7 @@ func loadMessage(c Call, at id.Event) (Said, error) {
 
 // resolveSlashPickArgument returns the search hit, mention or direct message that the argument of /pick refers to. It
 // ignores messages that arrived while the line was being typed.
-func resolveSlashPickArgument(c Call) (Said, error) {
+func resolveSlashPickArgument(c Call) (chathistory.Said, error) {
 	if n := parseHitNumber(c.Args); n > 0 {
 		return loadSearchHit(c, n)
 	}
@@ -104,7 +104,7 @@ func resolveSlashPickArgument(c Call) (Said, error) {
 	if c.Args != "" && parseMessageIndex(c.Args) == 0 {
 		named, err := c.ResolveOwner(c.Args)
 		if err != nil {
-			return Said{}, err
+			return chathistory.Said{}, err
 		}
 		author = named.Owner
 	}
@@ -119,7 +119,7 @@ func resolveSlashPickArgument(c Call) (Said, error) {
 	})
 	i := len(hits) - max(parseMessageIndex(c.Args), 1)
 	if i < 0 {
-		return Said{}, cmp.Or(missing.ExplainUnavailable(), lang.New("There is no such message for you. /mentions lists them."))
+		return chathistory.Said{}, cmp.Or(missing.ExplainUnavailable(), lang.New("There is no such message for you. /mentions lists them."))
 	}
-	return Said{Place: hits[i].Place, Message: hits[i].Message}, nil
+	return chathistory.Said{Place: hits[i].Place, Message: hits[i].Message}, nil
 }

@@ -13,7 +13,7 @@ import (
 // setPush implements /set push VALUE.
 func setPush(c Call, d profile.Definition, value string) Outcome {
 	if value == "" || value == profile.Off {
-		return Outcome{Propose: fsm.SetPush{}.By, Done: func() string { return strings.TrimSpace(settingRow(c, d)) }}
+		return Outcome{Command: fsm.SetPush{}.By, Note: func() string { return strings.TrimSpace(settingRow(c, d)) }}
 	}
 	isRegistered := fsm.Query(c.View, func(st *fsm.State) bool { return chat.HasRegisteredNick(st, c.Who) })
 	switch {

@@ -55,14 +55,14 @@ func TestShorteningRetentionAsksUserToConfirmErasure(t *testing.T) {
 	}
 	for _, line := range []string{"/keep 1min", "/keep nothing"} {
 		asked := run(line, true, "")
-		if asked.Propose != nil || !strings.HasSuffix(asked.Answer, "To do that, type again: "+line) {
+		if asked.Command != nil || !strings.HasSuffix(asked.Answer, "To do that, type again: "+line) {
 			t.Errorf("%s: %+v", line, asked)
 		}
-		if run(line, true, asked.Warned).Propose == nil || run(line, false, "").Propose == nil || run("/keep 2min", true, asked.Warned).Propose != nil {
+		if run(line, true, asked.Warned).Command == nil || run(line, false, "").Command == nil || run("/keep 2min", true, asked.Warned).Command != nil {
 			t.Errorf("%s: it goes ahead only when it is repeated, or for a program", line)
 		}
 	}
-	if out := run("/keep 2d", true, ""); out.Propose == nil {
+	if out := run("/keep 2d", true, ""); out.Command == nil {
 		t.Errorf("an age that erases nothing gives %+v", out)
 	}
 }
@@ -94,8 +94,8 @@ func TestCommandsThatEraseMessagesReportHowMany(t *testing.T) {
 	} {
 		c := w.newCall("alice")
 		out := Parse(line).Run(c)
-		if out.Propose != nil {
-			out.Answer = out.Done()
+		if out.Command != nil {
+			out.Answer = out.Note()
 		}
 		if !strings.Contains(out.Answer, want) {
 			t.Errorf("%s: %q", line, out.Answer)

@@ -61,7 +61,7 @@ func TestRollcallYieldsToBot(t *testing.T) {
 			t.Errorf("%s is not a write that reaches the bot: %q", line, w.run("alice", line).Answer)
 		}
 	}
-	if out := Parse("/rollcall").Run(w.callInDM("standup")); out.Propose == nil {
+	if out := Parse("/rollcall").Run(w.callInDM("standup")); out.Command == nil {
 		t.Errorf("in the bot's DM, /rollcall gets %q", out.Answer)
 	}
 	w.wantAnswer("alice", "/help rollcall", "/rollcall TEXT   does (limit.text} things. A command of the bot standup")
@@ -70,7 +70,7 @@ func TestRollcallYieldsToBot(t *testing.T) {
 	}
 
 	w.mustRunAndApply("alice", "/join #ops")
-	if out := w.run("alice", "/rollcall"); out.Propose != nil || out.Refused {
+	if out := w.run("alice", "/rollcall"); out.Command != nil || out.Refused {
 		t.Errorf("in a room without the bot, /rollcall gets %q", out.Answer)
 	}
 }

@@ -180,7 +180,7 @@ func leaveRoom(c Call, name, parting string) Outcome {
 	if out.Refused {
 		return out
 	}
-	out.Done = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartMessageNotice(c, parting)) }
+	out.Note = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartMessageNotice(c, parting)) }
 	if name == c.Place {
 		out.Go = fallbackRoom(others)
 	}
@@ -201,8 +201,8 @@ func switchFromFormerRoom(c Call, name string, joined []string) Outcome {
 	to := fallbackRoom(joined)
 	return Outcome{
 		Go:      to,
-		Done:    func() string { return c.Lang.Text("You were no longer in %s.", name) },
-		Propose: chat.JoinCommand(to).By,
+		Note:    func() string { return c.Lang.Text("You were no longer in %s.", name) },
+		Command: chat.JoinCommand(to).By,
 	}
 }
 

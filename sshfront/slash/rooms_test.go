@@ -15,23 +15,23 @@ func TestJoinAndPartCommandsSwitchRooms(t *testing.T) {
 	w := newOpsRoom(t)
 	session := id.Session{Incarnation: w.incs[0], Number: 1}
 	got := w.run("carol", "/join DEV")
-	if got.Go != "#dev" || got.Propose(session, 7) != (fsm.Join{Session: session, Token: 7, Room: "#dev", Skeletons: [2]string{"dev", "dev"}}) {
+	if got.Go != "#dev" || got.Command(session, 7) != (fsm.Join{Session: session, Token: 7, Room: "#dev", Skeletons: [2]string{"dev", "dev"}}) {
 		t.Errorf("%+v", got)
 	}
 	got = w.run("alice", "/part")
-	if got.Go != "#lobby" || got.Propose(session, 7) != (fsm.PartSafely{Session: session, Token: 7, Room: "#ops"}) {
+	if got.Go != "#lobby" || got.Command(session, 7) != (fsm.PartSafely{Session: session, Token: 7, Room: "#ops"}) {
 		t.Errorf("%+v", got)
 	}
 	got = w.run("alice", "/part lobby")
-	if got.Go != "" || got.Propose == nil {
+	if got.Go != "" || got.Command == nil {
 		t.Errorf("%+v", got)
 	}
 	got = w.run("alice", "/join #ops")
-	if got.Refused || got.Propose != nil {
+	if got.Refused || got.Command != nil {
 		t.Errorf("the room that she is in counts as a failed move: %+v", got)
 	}
 	for _, line := range []string{"/join", "/join a b", "/part #nowhere"} {
-		if got := w.run("alice", line); got.Propose != nil || !got.Refused {
+		if got := w.run("alice", line); got.Command != nil || !got.Refused {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}
@@ -49,7 +49,7 @@ func TestUserRemovedFromCurrentRoomCanStillJoinAndPart(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	p.place = "#dev"
-	if got, a := w.runAndApply("alice", "/part"); got.Refused || a.Code != fsm.OK || p.place != "#lobby" || got.Done() != "You were no longer in #dev." {
+	if got, a := w.runAndApply("alice", "/part"); got.Refused || a.Code != fsm.OK || p.place != "#lobby" || got.Note() != "You were no longer in #dev." {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
@@ -75,8 +75,8 @@ func TestPartCommandReportsClosingOfEmptyRoom(t *testing.T) {
 	w.users["bob"].place = "#ops"
 	part := func(name, line, want string) {
 		t.Helper()
-		if out, a := w.runAndApply(name, line); a.Code != fsm.OK || out.Done() != want {
-			t.Errorf("%s: %d, %q", line, a.Code, out.Done())
+		if out, a := w.runAndApply(name, line); a.Code != fsm.OK || out.Note() != want {
+			t.Errorf("%s: %d, %q", line, a.Code, out.Note())
 		}
 	}
 	part("alice", "/part OPS", "You have left #ops.")

@@ -49,8 +49,8 @@ func runSlashSet(c Call) Outcome {
 		return setPush(c, d, v)
 	}
 	return Outcome{
-		Propose: fsm.SetOwn{Name: d.Name, Value: v}.By,
-		Done:    func() string { return strings.TrimSpace(settingRow(c, d)) },
+		Command: fsm.SetOwn{Name: d.Name, Value: v}.By,
+		Note:    func() string { return strings.TrimSpace(settingRow(c, d)) },
 	}
 }
 

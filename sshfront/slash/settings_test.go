@@ -68,7 +68,7 @@ func TestSlashSetProposesPreferenceChange(t *testing.T) {
 		if text, _ := got.Own(want.Name); text != want.Text {
 			t.Errorf("%s: it is %q, want %q", line, text, want.Text)
 		}
-		if said := out.Done(); !strings.HasPrefix(said, string(want.Name)+" ") || strings.Contains(said, "\n") && want.Name != profile.Bio {
+		if said := out.Note(); !strings.HasPrefix(said, string(want.Name)+" ") || strings.Contains(said, "\n") && want.Name != profile.Bio {
 			t.Errorf("%s: told %q", line, said)
 		}
 	}
@@ -88,7 +88,7 @@ func TestSlashSetRefusesInvalidValues(t *testing.T) {
 		"/set volume 11":                   "There is no preference volume. The preferences are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, push, private, pronouns and bio.",
 		"/set zone ../../../etc/passwd":    "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
-		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
+		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Command != nil {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

@@ -48,7 +48,7 @@ func (s *transcript) enterLine(name, line string) {
 		a := s.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: p.nick})
 		p.token = a.Token
 	}
-	if out.Propose == nil {
+	if out.Command == nil {
 		if out.Go != "" {
 			s.printRemark("in " + s.newCall(name).PlaceTitle())
 		}
@@ -58,13 +58,13 @@ func (s *transcript) enterLine(name, line string) {
 		s.t.Fatalf("%s: refused with %d", line, a.Code)
 	}
 	if Parse(line).Says() {
-		s.printMessage(p, Said{Place: p.place, Message: s.justPostedMessage(p, before)})
+		s.printMessage(p, chathistory.Said{Place: p.place, Message: s.justPostedMessage(p, before)})
 	}
 	if out.Go != "" {
 		s.printRemark("in " + s.newCall(name).PlaceTitle())
 	}
-	if out.Done != nil {
-		if text := out.Done(); text != "" {
+	if out.Note != nil {
+		if text := out.Note(); text != "" {
 			s.print(text)
 		}
 	}
@@ -94,7 +94,7 @@ func (s *transcript) print(text string) { s.out = render.Text(s.out, s.style(), 
 func (s *transcript) printRemark(text string) { s.out = append(s.out, "    ("+text+")\n"...) }
 
 // printMessage records a message as a user sees it.
-func (s *transcript) printMessage(p *testUser, m Said) {
+func (s *transcript) printMessage(p *testUser, m chathistory.Said) {
 	name, text := m.Nick, m.Text
 	if m.To == "" && m.Place != p.place {
 		name = m.Place + " " + name

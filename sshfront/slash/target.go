@@ -7,12 +7,6 @@ import (
 	"moniker/sshfront/text/lang"
 )
 
-// Target records what the user's screen showed when they started typing a line.
-type Target = chat.Target
-
-// Wrote records who sent a direct message, and when.
-type Wrote = chat.Wrote
-
 // Points reports whether the line acts on the selected message, if there is one.
 func (l Line) Points() bool { return l.Plain() || l.command.Points }
 

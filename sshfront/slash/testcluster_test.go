@@ -229,10 +229,10 @@ func (w *testCluster) runAndApply(name, line string) (Outcome, fsm.Answer) {
 	w.t.Helper()
 	out, u := w.run(name, line), w.users[name]
 	var a fsm.Answer
-	if out.Propose != nil {
-		a = w.propose(u.session.Incarnation, out.Propose(u.session, u.token))
+	if out.Command != nil {
+		a = w.propose(u.session.Incarnation, out.Command(u.session, u.token))
 	}
-	if out.Go != "" && (out.Propose == nil || a.Code == fsm.OK) {
+	if out.Go != "" && (out.Command == nil || a.Code == fsm.OK) {
 		u.place, u.with, u.focus = out.Go, out.With, false
 		if out.With == "" {
 			u.room = out.Go
@@ -254,7 +254,7 @@ func (w *testCluster) runAndApply(name, line string) (Outcome, fsm.Answer) {
 func (w *testCluster) mustRunAndApply(name, line string) Outcome {
 	w.t.Helper()
 	out, a := w.runAndApply(name, line)
-	if out.Propose == nil || a.Code != fsm.OK {
+	if out.Command == nil || a.Code != fsm.OK {
 		w.t.Fatalf("%s types %s: %q, %v", name, line, out.Answer, a.Code)
 	}
 	return out
@@ -276,11 +276,11 @@ func (w *testCluster) mustConfirm(name, line string) Outcome {
 func (w *testCluster) runAndGetReply(name, line string) string {
 	w.t.Helper()
 	out, a := w.runAndApply(name, line)
-	if out.Propose != nil && a.Code != fsm.OK {
+	if out.Command != nil && a.Code != fsm.OK {
 		w.t.Fatalf("%s types %s: refused with %s", name, line, a.Code)
 	}
-	if out.Done != nil {
-		return out.Done()
+	if out.Note != nil {
+		return out.Note()
 	}
 	return out.Answer
 }
@@ -288,15 +288,15 @@ func (w *testCluster) runAndGetReply(name, line string) string {
 // wantAnswer runs an input line as the named user. It checks the reply, and that the line proposes nothing.
 func (w *testCluster) wantAnswer(name, line, want string) {
 	w.t.Helper()
-	if got := w.run(name, line); got.Answer != want || got.Propose != nil {
-		w.t.Errorf("%s types %s: %q (proposes: %v), want %q", name, line, got.Answer, got.Propose != nil, want)
+	if got := w.run(name, line); got.Answer != want || got.Command != nil {
+		w.t.Errorf("%s types %s: %q (proposes: %v), want %q", name, line, got.Answer, got.Command != nil, want)
 	}
 }
 
 // wantRefusal runs an input line as the named user and checks that it is refused with the given text.
 func (w *testCluster) wantRefusal(name, line, want string) {
 	w.t.Helper()
-	if got := w.run(name, line); got.Answer != want || !got.Refused || got.Propose != nil {
+	if got := w.run(name, line); got.Answer != want || !got.Refused || got.Command != nil {
 		w.t.Errorf("%s types %s: %q (refused: %v), want %q", name, line, got.Answer, got.Refused, want)
 	}
 }

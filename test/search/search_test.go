@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/markup"
 	"moniker/sshfront/text/match"
@@ -77,7 +78,7 @@ func randomQueryFromScreen(r *rand.Rand, m history.Message) string {
 // searchFindsMessage reports whether any result page of query contains the message with the given id.
 func searchFindsMessage(c slash.Call, query string, at id.Event) bool {
 	for out := slash.Parse("/search " + query).Run(c); !out.Refused; out = slash.Parse("/search").Run(c) {
-		if slices.ContainsFunc(out.Shown, func(m slash.Said) bool { return m.ID == at }) {
+		if slices.ContainsFunc(out.Shown, func(m chathistory.Said) bool { return m.ID == at }) {
 			return true
 		}
 		c.Searched = out.Search

@@ -3,6 +3,7 @@ package queue
 import (
 	"slices"
 
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 )
 
@@ -163,7 +164,7 @@ func (q *Queue) HoldRefused(deselect, astray bool) {
 	l := q.readdress(q.running)
 	l.Audience.Astray = astray
 	if deselect && l.Plain() {
-		l.Target = withSelection(l.Target, slash.Target{})
+		l.Target = withSelection(l.Target, chat.Target{})
 	}
 	turn := len(q.kept)
 	if l.WasHeld || astray { // The line stays ahead of those that were entered later.

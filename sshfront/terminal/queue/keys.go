@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/line"
 )
@@ -138,7 +139,7 @@ func (q *Queue) LeaveInPrompt(l Line, more bool) {
 // or the queue is in use.
 func (q *Queue) BeginEdit(text string, of id.Event, replace bool) {
 	u := Unsent{Text: line.Sanitize(text), Audience: Audience{Place: q.here}}
-	u.Target = withSelection(q.view.Target(), slash.Target{Pick: of, Whole: true})
+	u.Target = withSelection(q.view.Target(), chat.Target{Pick: of, Whole: true})
 	if replace || (q.Prompt.editor.Blank() && q.Idle()) {
 		q.Prompt.selected = id.Event{}
 		q.Prompt.put(u)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/line"
 )
@@ -16,19 +17,19 @@ type Prompt struct {
 	untouched bool     // the line has returned to the prompt, and no key has opened it
 	selected  id.Event // the message that the user has selected; it overrides a selection that came with the text
 
-	cutFrom      slash.Target // the target of the line from which text was cut last, for a yank
-	erasedFrom   slash.Target // the target of the line that was changed last, for an undo
-	droppedEntry uint32       // Editor.Replaced when the selection of a history entry was dropped
+	cutFrom      chat.Target // the target of the line from which text was cut last, for a yank
+	erasedFrom   chat.Target // the target of the line that was changed last, for an undo
+	droppedEntry uint32      // Editor.Replaced when the selection of a history entry was dropped
 }
 
 // Target returns what the line refers to, with the selected message.
-func (p *Prompt) Target() slash.Target {
+func (p *Prompt) Target() chat.Target {
 	t := p.line.Target
 	if p.editor.ShowsHistory() || p.editor.Blank() {
 		t = withSelection(t, p.recalledTarget())
 	}
 	if t.Whole && !strings.HasPrefix(p.editor.Draft(), strings.TrimSpace(slash.EditPrefix)) {
-		t = withSelection(t, slash.Target{})
+		t = withSelection(t, chat.Target{})
 	}
 	if !t.Whole && !p.selected.IsZero() {
 		t.Pick = p.selected
@@ -46,11 +47,11 @@ func (p *Prompt) Pick() id.Event {
 
 // recalledTarget returns the target of the history entry in the prompt, so that a repeated command acts on the same
 // message. An edit keeps its target in every place, so that it is refused in the wrong one.
-func (p *Prompt) recalledTarget() slash.Target {
+func (p *Prompt) recalledTarget() chat.Target {
 	u, _ := p.editor.ShownEntry().Tag.(Unsent)
 	dropped := p.editor.Blank() || p.droppedEntry == p.editor.Replaced()
 	if dropped || (!u.Target.Whole && u.Audience.Place != p.line.Audience.Place) {
-		return slash.Target{}
+		return chat.Target{}
 	}
 	return u.Target
 }
@@ -96,7 +97,7 @@ func (p *Prompt) beforeKey(key line.Key, r rune) {
 }
 
 // resumeEdit gives an empty prompt the selection of an erased /edit line.
-func (p *Prompt) resumeEdit(erased slash.Target) {
+func (p *Prompt) resumeEdit(erased chat.Target) {
 	if erased.Whole {
 		p.editor.SetDraft("") // The line no longer stands for a history entry.
 		p.line.Target = withSelection(p.line.Target, erased)
@@ -146,7 +147,7 @@ func (p *Prompt) Deselect() {
 		p.remember(p.take())
 	}
 	p.selected = id.Event{}
-	p.line.Target = withSelection(p.line.Target, slash.Target{})
+	p.line.Target = withSelection(p.line.Target, chat.Target{})
 	p.droppedEntry = p.editor.Replaced()
 }
 

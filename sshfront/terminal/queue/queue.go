@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/screen"
 )
@@ -19,8 +20,8 @@ const (
 
 // View describes the screen.
 type View interface {
-	Title() string        // the title of the current place
-	Target() slash.Target // what a line that is begun now refers to, without a selection
+	Title() string       // the title of the current place
+	Target() chat.Target // what a line that is begun now refers to, without a selection
 }
 
 // Queue holds the unsent input of a session. Only the goroutine that runs the session may use it.

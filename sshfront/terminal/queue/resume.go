@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/text/safe"
@@ -172,7 +173,7 @@ func (q *Queue) RestorePrompt(st *resume.State) {
 	p, typed := &q.Prompt, st.Typed
 	p.remember(q.savedHistory(st)...)
 	p.editor.GoOn(*st.Live)
-	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: slash.Target(typed.Pick.Target), Held: typed.Held}
+	p.line = Unsent{Text: p.editor.Draft(), Audience: q.destination(), Target: chat.Target(typed.Pick.Target), Held: typed.Held}
 	p.line.Audience.Astray = typed.Astray
 	p.untouched = typed.Returned
 	if !typed.Pick.OfText {
@@ -193,7 +194,7 @@ func (q *Queue) savedHistory(st *resume.State) (history []Unsent) {
 	}
 	for _, text := range *cmp.Or(st.History, &[]string{}) {
 		t := ties[checksum(text)]
-		history = append(history, Unsent{Text: text, Audience: Audience{Place: places[t.In]}, Target: slash.Target{Pick: t.Pick, Whole: t.Whole}})
+		history = append(history, Unsent{Text: text, Audience: Audience{Place: places[t.In]}, Target: chat.Target{Pick: t.Pick, Whole: t.Whole}})
 	}
 	return history
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/slash"
 )
 
@@ -20,8 +21,8 @@ func (q *Queue) destination() Audience {
 }
 
 // forEachBehind calls f for the lines that wait for a switch, or for no switch if number is zero.
-func (q *Queue) forEachBehind(number int, f func(*Audience, *slash.Target)) {
-	visit := func(a *Audience, t *slash.Target) {
+func (q *Queue) forEachBehind(number int, f func(*Audience, *chat.Target)) {
+	visit := func(a *Audience, t *chat.Target) {
 		if a.behind == number {
 			f(a, t)
 		}
@@ -43,7 +44,7 @@ func (q *Queue) follow(number int, to Audience) {
 		return
 	}
 	privateRoom := q.view.Target().PrivateRoom
-	q.forEachBehind(number, func(a *Audience, t *slash.Target) {
+	q.forEachBehind(number, func(a *Audience, t *chat.Target) {
 		*a = Audience{Place: to.Place, behind: to.behind, Astray: a.Astray, unseen: a.unseen | to.unseen&ofPlace}
 		if to.Place == q.here && !privateRoom.IsZero() && q.screen.Kind.HasPrompt() {
 			t.PrivateRoom = privateRoom
@@ -147,6 +148,6 @@ func (q *Queue) LosePlace() {
 // to the history, and the others will be held.
 func (q *Queue) Abandon() {
 	q.withdrawReturnedLine()
-	q.forEachBehind(0, func(a *Audience, _ *slash.Target) { a.unseen |= lost })
+	q.forEachBehind(0, func(a *Audience, _ *chat.Target) { a.unseen |= lost })
 	q.SaveToHistory(q.view.Title(), q.takeKept(q.isHere)...)
 }

@@ -14,9 +14,9 @@ const UnknownPlace = "elsewhere"
 type Unsent struct {
 	Text     string
 	Audience Audience
-	Target   slash.Target // the selected message, and what the screen showed at the first key
-	Held     bool         // the line is complete, and waits for the user's decision
-	wasSaved bool         // the line comes from a draft that the cluster has stored
+	Target   chat.Target // the selected message, and what the screen showed at the first key
+	Held     bool        // the line is complete, and waits for the user's decision
+	wasSaved bool        // the line comes from a draft that the cluster has stored
 }
 
 // Audience says for whom a line was typed.
@@ -40,7 +40,7 @@ type Line struct {
 func (l Line) held() Unsent {
 	u := Unsent{Text: l.Typed, Audience: l.Audience, Target: l.Target, Held: true}
 	if !l.Points() { // The selection has stayed in the prompt.
-		u.Target = withSelection(u.Target, slash.Target{})
+		u.Target = withSelection(u.Target, chat.Target{})
 	}
 	return u
 }
@@ -49,7 +49,7 @@ func (l Line) held() Unsent {
 func (l Line) PrecedesQuestion() bool { return l.Audience.unseen&question != 0 }
 
 // withSelection returns t with the selected message of another target.
-func withSelection(t, from slash.Target) slash.Target {
+func withSelection(t, from chat.Target) chat.Target {
 	t.Pick, t.Whole = from.Pick, from.Whole
 	return t
 }

@@ -140,7 +140,7 @@ type Origin struct {
 	Astray      bool     `json:"astray,omitempty"` // the line is held for its audience
 }
 
-// Target identifies the messages that a typed line can refer to. It is the wire form of slash.Target.
+// Target identifies the messages that a typed line can refer to. It is the wire form of chat.Target.
 type Target struct {
 	Pick  id.Event `json:"pick,omitzero"`
 	Whole bool     `json:"whole,omitempty"`

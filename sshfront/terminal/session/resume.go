@@ -83,7 +83,7 @@ func (r *resumeState) restore(saved *resume.State) {
 	}
 	r.timeline.SetLastShownEvent(saved.Shown.Past)
 	r.timeline.EventAtLastKey = saved.Shown.Keyed
-	r.timeline.SetDefaultTarget(slash.Target(saved.Shown.Sight))
+	r.timeline.SetDefaultTarget(chat.Target(saved.Shown.Sight))
 	r.timeline.SetReadPositions(decodeMarks(saved.Shown.Reads))
 	r.timeline.RestoreCounts(decodeMarks(saved.Shown.Unanswered))
 	if who.Identity != "" && who.Identity != r.client.Identity() { // The key has been reassigned to another user in the meantime.
@@ -101,7 +101,7 @@ func (r *resumeState) restore(saved *resume.State) {
 // decodeLine returns an entered line of the resume state, and reports whether it may run. A command that may already
 // have run is not run again. A switch of places is the exception, because the following lines depend on it.
 func (r *resumeState) decodeLine(saved resume.Line) (slash.Line, bool) {
-	target := slash.Target(*cmp.Or(saved.Target, &resume.Target{}))
+	target := chat.Target(*cmp.Or(saved.Target, &resume.Target{}))
 	if l, is := slash.ParseKey(saved.Key, ""); is {
 		l.Target = target
 		return l, true

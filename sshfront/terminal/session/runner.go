@@ -130,7 +130,7 @@ func (r *lineRunner) ensureRetrySafe(l slash.Line) bool {
 
 // isMutatingCommand reports whether l changes the cluster state in some way other than posting a message.
 func (r *lineRunner) isMutatingCommand(l slash.Line) bool {
-	return !l.Posts() && !l.Reads() && l.Run(r.commandContext()).Propose != nil
+	return !l.Posts() && !l.Reads() && l.Run(r.commandContext()).Command != nil
 }
 
 // postMessage posts a message to the current place.
@@ -142,7 +142,7 @@ func (r *lineRunner) postMessage(l slash.Line) {
 		return
 	}
 	r.updatePartnerNick(out.With)
-	r.propose(proposal{line: l, message: true, Change: out.Change()})
+	r.propose(proposal{line: l, message: true, Change: out.Change})
 }
 
 // updatePartnerNick updates the conversation partner's nickname in the prompt.
@@ -197,7 +197,7 @@ func (r *lineRunner) runCommand(l slash.Line) {
 		r.lifecycle.finish(endNickReleased)
 	case out.Quit:
 		r.lifecycle.finish(endQuit)
-	case (out.Take != nil || out.Propose != nil) && (r.mustHoldInput() || r.queue.Busy()):
+	case (out.Take != nil || out.Command != nil) && (r.mustHoldInput() || r.queue.Busy()):
 		r.screen.ShowRefusal(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
 		r.places.handleFailedCommand(l)
 	case out.Code != "" && r.queue.Busy():
@@ -206,14 +206,14 @@ func (r *lineRunner) runCommand(l slash.Line) {
 		r.codes.redeem(l, out.Code)
 	case out.Take != nil:
 		r.login.startClaim(l, *out.Take)
-	case out.Propose != nil:
-		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), nextRoom: out.Go, offerScan: out.OfferScan})
+	case out.Command != nil:
+		r.propose(proposal{line: l, message: l.Says(), Change: out.Change, nextRoom: out.Go, offerScan: out.OfferScan})
 	}
 }
 
 // applyLocalOutcome applies the part of a command's outcome that needs no response from the cluster.
 func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
-	if out.Go != "" && out.Propose == nil {
+	if out.Go != "" && out.Command == nil {
 		r.places.enterRequestedPlace(l, out.Go, out.With)
 		r.selector.selectMessage(out.Pick)
 	}
@@ -238,13 +238,13 @@ func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
 		r.screen.ShowRaw(out.Raw.Nick, out.Raw.Wall, out.Raw.Text)
 	case out.Draft != "":
 		r.queue.BeginEdit(out.Draft, out.Pick, false)
-	case l.Moves() && out.Go == "" && out.Propose == nil && out.Focus == 0: // The user is already in the requested place.
+	case l.Moves() && out.Go == "" && out.Command == nil && out.Focus == 0: // The user is already in the requested place.
 		r.queue.Switched(true)
 		fallthrough
 	default:
 		r.screen.ShowResponse(out.Answer)
 	}
-	if out.OfferScan && out.Propose == nil {
+	if out.OfferScan && out.Command == nil {
 		r.showPushQRCode()
 	}
 	if out.Focus != 0 {

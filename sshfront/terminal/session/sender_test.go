@@ -71,7 +71,7 @@ func TestSenderRunsAllStepsOfChange(t *testing.T) {
 		s, end := openSender(t, program)
 		defer end()
 		err := s.Do(t.Context(), func(actor chat.Actor) (chat.Change, error) {
-			return slash.Parse("/private #new").Run(slash.Call{Actor: actor}).Change(), nil
+			return slash.Parse("/private #new").Run(slash.Call{Actor: actor}).Change, nil
 		})
 		if created, _ := r.cluster.Leader.Rooms().Room("#new"); err != nil || !created.Private {
 			t.Errorf("the room is %+v: %v", created, err)

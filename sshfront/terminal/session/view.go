@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"moniker/sshfront/slash"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/terminal/screen"
 	"moniker/sshfront/terminal/timeline"
 )
@@ -16,20 +16,20 @@ type view struct {
 	screen   *screen.Screen
 	timeline *timeline.Timeline
 
-	beforeAbsence slash.Target // the target as of the client's last disconnection or suspension; zero if there has been none
-	replayedAt    time.Time    // when the keys of that absence have all arrived; zero until that is known
+	beforeAbsence chat.Target // the target as of the client's last disconnection or suspension; zero if there has been none
+	replayedAt    time.Time   // when the keys of that absence have all arrived; zero until that is known
 }
 
 // Title returns the title of the current place.
 func (v *view) Title() string { return v.timeline.Title() }
 
 // Target returns what a line refers to if its first key arrives now.
-func (v *view) Target() slash.Target {
+func (v *view) Target() chat.Target {
 	if v.isInputStale() {
 		return v.beforeAbsence
 	}
 	if !v.screen.Kind.HasPrompt() { // a program does not look at a screen
-		return slash.Target{Shown: v.timeline.LastShownEvent()}
+		return chat.Target{Shown: v.timeline.LastShownEvent()}
 	}
 	return v.timeline.DefaultTarget()
 }

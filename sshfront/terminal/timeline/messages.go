@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/turn"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/mention"
@@ -120,7 +121,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	t.fillMessage(&m, p)
 	if private && !own && p.ID.After(t.LastDirectSender.At) {
 		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
-		t.LastDirectSender = slash.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
+		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	if m.Mentioned || private {
 		rule := t.mentionRule()
@@ -202,7 +203,7 @@ func (t *Timeline) recordLastShown(p *displayMessage) {
 // restoreLastShown is called after a list of messages has been printed. If the list ended with messages from the
 // current place, it restores the default target of commands to its value from before the list. A list can therefore
 // make the default target ambiguous, but cannot resolve an existing ambiguity.
-func (t *Timeline) restoreLastShown(before slash.Target, listed []displayMessage) {
+func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage) {
 	for _, m := range listed {
 		switch {
 		case m.place != t.Place:

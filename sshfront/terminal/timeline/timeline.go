@@ -78,7 +78,7 @@ type Timeline struct {
 	EventAtLastKey   id.Event     // the last event shown before the user's latest keypress
 	OwnSessions      []id.Session // the sessions that this terminal has had, on any node
 	LastDeletion     id.Event     // the latest deletion in the current place by another session
-	LastDirectSender slash.Wrote  // the sender of the latest direct message to the user
+	LastDirectSender chat.Wrote   // the sender of the latest direct message to the user
 	Printed          ScrollbackState
 	ClearedCount     screen.Marks // what Unanswered returned for the current place before the user entered it
 
@@ -92,7 +92,7 @@ type Timeline struct {
 
 	reading        *reading.Tracker
 	mentionSearch  mentionSearch
-	target         slash.Target // the messages that a command refers to if none is selected; see DefaultTarget
+	target         chat.Target // the messages that a command refers to if none is selected; see DefaultTarget
 	cachedRule     mention.Rule
 	cachedRuleNick string // the nickname that cachedRule was built for; "" if the rule is stale
 	unread         unreadCounts
@@ -136,7 +136,7 @@ func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(host.Position{E
 
 // DefaultTarget returns the messages that a command such as /edit would refer to if the user started typing it now.
 // The result depends on what the terminal has shown so far.
-func (t *Timeline) DefaultTarget() slash.Target {
+func (t *Timeline) DefaultTarget() chat.Target {
 	if t.live {
 		t.refreshPrivacy()
 	}
@@ -153,7 +153,7 @@ func (t *Timeline) InvalidateLastOwnMessage() {
 }
 
 // SetDefaultTarget restores the value that DefaultTarget returned on another node.
-func (t *Timeline) SetDefaultTarget(target slash.Target) { t.target = target }
+func (t *Timeline) SetDefaultTarget(target chat.Target) { t.target = target }
 
 // Stop stops showing events until the next call to ShowWelcome or Resume.
 func (t *Timeline) Stop() {
