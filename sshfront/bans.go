@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/terminal/session"
 )
 
 // connSet is the set of open, authenticated connections.
@@ -75,7 +74,7 @@ func (s *Server) enforceBans(ctx context.Context) {
 
 // scanForOperatorRemoval reads all events after the cursor. It returns the new cursor and reports whether an operator
 // may have been removed.
-func scanForOperatorRemoval(feed session.Feed, cursor uint64) (next uint64, operatorRemoved bool) {
+func scanForOperatorRemoval(feed host.Feed, cursor uint64) (next uint64, operatorRemoved bool) {
 	const batch = 256
 	for {
 		events, next, skipped := feed.Next(cursor, batch)

@@ -11,8 +11,10 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/bot"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/screen"
 	"moniker/sshfront/terminal/session"
 	"moniker/sshfront/text/lang"
 )
@@ -28,14 +30,14 @@ const (
 // channel is one SSH session channel. It collects the client's setup requests, and then runs a session or a command.
 type channel struct {
 	conn       *conn
-	client     *session.Client // owned by the session or the command that runs on this channel
+	client     *host.Client // owned by the session or the command that runs on this channel
 	ssh        ssh.Channel
 	in         *budget.Input   // the only reader of the channel, so that all input is accounted for
 	wg         *sync.WaitGroup // tracks the connection's goroutines
 	serverCtx  context.Context // ends when the server shuts down
 	ctx        context.Context // ends with the channel
 	hangUp     context.CancelFunc
-	term       session.Terminal
+	term       screen.Terminal
 	state      []byte // encoded state of a terminal that is resumed from another node
 	stateErr   error  // why the resume state was refused
 	started    bool

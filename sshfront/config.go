@@ -9,12 +9,12 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 )
 
 // Config configures a Server.
 type Config struct {
-	session.Config
+	host.Config
 	HostKeys func() []ssh.Signer                     // the first key is used in handshakes; the others are announced to clients
 	Admin    func(context.Context, AdminRequest) int // runs an admin command; nil disables admin commands
 

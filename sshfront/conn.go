@@ -87,7 +87,7 @@ type conn struct {
 }
 
 // newClient returns the connection's client, for use by one session, command or request.
-func (c *conn) newClient() *session.Client {
+func (c *conn) newClient() *host.Client {
 	client := c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr())
 	client.Bare, client.CameDuringStart = c.bareKey, c.cameDuringStart
 	host.SetCertificate(client, c.certifiedKey, c.certificateFault)

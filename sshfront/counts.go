@@ -2,8 +2,6 @@ package sshfront
 
 import (
 	"sync/atomic"
-
-	"moniker/sshfront/chat/host"
 )
 
 // Counts holds the metrics of a Server. Connections, Unproven and ClientBytes are gauges. All other fields are
@@ -69,7 +67,7 @@ func (s *Server) Counts() Counts {
 		EvictedIdle: c.idle.Load(), EvictedRekeys: c.rekeys.Load(), EvictedFloods: c.floods.Load(),
 		ClientBytes: s.memory.Used(), OverBudget: c.overBudget.Load(),
 	}
-	if pusher := host.PusherOf(s.Host.Host); pusher != nil {
+	if pusher := s.Host.Pusher(); pusher != nil {
 		all.PushesSent, all.PushesFailed, all.PushesDropped = pusher.Counts()
 	}
 	return all

@@ -88,7 +88,7 @@
 // # Out of scope
 //
 // The package knows nothing about Raft, leaders, other nodes (except their addresses) or what an admin command does.
-// It accesses the cluster through session.Cluster, which the program provides.
+// It accesses the cluster through host.Cluster, which the program provides.
 //
 // # Bounds on reads
 //

@@ -20,10 +20,11 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/limit/gate"
-	"moniker/sshfront/terminal/session"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 	rekeyInterval = 5 * time.Second // a connection may do one key exchange per interval
 	rekeyBurst    = 10              // key exchanges allowed in a burst
 
-	howToMakeAKey = "moniker knows users by their SSH key. To create one: " + session.MakeKey + "\r\n"
+	howToMakeAKey = "moniker knows users by their SSH key. To create one: " + texts.MakeKey + "\r\n"
 )
 
 var (
@@ -70,7 +71,7 @@ func serverConfig() *ssh.ServerConfig {
 // first and a user with a key would become a guest.
 func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
 	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
-	if !guests && s.Health().Standing != session.Starting && !s.LoginsSuspended() { // otherwise the session refuses the guest
+	if !guests && s.Health().Standing != host.Starting && !s.LoginsSuspended() { // otherwise the session refuses the guest
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}
 	return credential{key: id.Fingerprint(id.Guest(rand.Text()))}.permissions(), nil
@@ -101,7 +102,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errHandshakeTimeout)
 	defer cancel()
-	starting := s.Health().Standing == session.Starting
+	starting := s.Health().Standing == host.Starting
 	hc := s.gate.Conn(ctx, nc, admitted)
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh

@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -98,7 +98,7 @@ func startServerWithKeyRotation(t *testing.T, node *fakecluster.Node) (h *frontt
 	set("host")
 	return fronttest.StartServer(t, node, func(c *sshfront.Config) {
 		c.HostKeys, c.HostKeysChanged = func() []ssh.Signer { return *keys.Load() }, changed
-		c.Health = func() session.Health { return session.Health{Standing: session.Serving, For: time.Hour} }
+		c.Health = func() host.Health { return host.Health{Standing: host.Serving, For: time.Hour} }
 	}), set
 }
 
@@ -175,11 +175,11 @@ func TestStartingNodeRecordsLearnedHostKeyOnlyForAdmittedUser(t *testing.T) {
 		var caughtUp atomic.Bool
 		h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 			withNextHostKey(c)
-			c.Health = func() session.Health {
+			c.Health = func() host.Health {
 				if caughtUp.Load() {
-					return session.Health{Standing: session.Serving}
+					return host.Health{Standing: host.Serving}
 				}
-				return session.Health{Standing: session.Starting}
+				return host.Health{Standing: host.Starting}
 			}
 		})
 		dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
@@ -238,11 +238,11 @@ func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
 // A node that may have missed a host key rotation must not announce its keys. If OpenSSH has learned the next key
 // from another node, an announcement without that key would make OpenSSH delete it.
 func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
-	for health, want := range map[session.Health]int32{
-		{Standing: session.Starting, For: time.Hour}: 0, {Standing: session.Waiting, For: time.Hour}: 0,
-		{Standing: session.Serving, For: time.Second}: 0, {Standing: session.Serving, For: time.Hour}: 1,
+	for health, want := range map[host.Health]int32{
+		{Standing: host.Starting, For: time.Hour}: 0, {Standing: host.Waiting, For: time.Hour}: 0,
+		{Standing: host.Serving, For: time.Second}: 0, {Standing: host.Serving, For: time.Hour}: 1,
 	} {
-		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() session.Health { return health } })
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() host.Health { return health } })
 		c, announcements := dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
 		_, _, err := c.SendRequest("ping", true, nil) // the reply arrives after any announcement
 		h.Must(err)

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/limit/gate"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/testkey"
 )
@@ -71,7 +71,7 @@ func TestEOFDoesNotCancelCommandOnTerminal(t *testing.T) {
 
 func TestServerStatisticsIncludeEveryCounter(t *testing.T) {
 	w := fakecluster.New(t)
-	s, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
+	s, err := New(Config{HostKeys: testkey.HostKeys, Config: host.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestEvictedConnectionFailsHandshakeEvenIfAuthenticated(t *testing.T) {
 func newServer(t *testing.T) *Server {
 	t.Helper()
 	w := fakecluster.New(t)
-	srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
+	srv, err := New(Config{HostKeys: testkey.HostKeys, Config: host.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 	must(t, err)
 	return srv
 }

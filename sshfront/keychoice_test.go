@@ -21,7 +21,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -347,16 +347,16 @@ func TestClosedServerLetsLibraryTryItsOtherKeys(t *testing.T) {
 		w.MustApply(w.N1.Inc, c)
 	}
 	for name, c := range map[string]struct {
-		standing      session.Standing
+		standing      host.Standing
 		version, want string
 	}{
-		"a serving node":          {session.Serving, "SSH-2.0-Go", "alice"},
-		"a node without a leader": {session.ReadOnly, "SSH-2.0-Go", "alice"},
-		"a starting node":         {session.Starting, "SSH-2.0-Go", "other"},             // the session then asks it to connect again
-		"paramiko":                {session.Serving, "SSH-2.0-paramiko_2.12.0", "other"}, // the session then explains the allowlist
+		"a serving node":          {host.Serving, "SSH-2.0-Go", "alice"},
+		"a node without a leader": {host.ReadOnly, "SSH-2.0-Go", "alice"},
+		"a starting node":         {host.Starting, "SSH-2.0-Go", "other"},             // the session then asks it to connect again
+		"paramiko":                {host.Serving, "SSH-2.0-paramiko_2.12.0", "other"}, // the session then explains the allowlist
 	} {
 		h := fronttest.StartServer(t, w.N1, func(config *sshfront.Config) {
-			config.Health = func() session.Health { return session.Health{Standing: c.standing} }
+			config.Health = func() host.Health { return host.Health{Standing: c.standing} }
 		})
 		if got, err := logInWithKeys(h, c.version, "alice", "other", "removed", "alice"); err != nil || got != testkey.ID(c.want) {
 			t.Errorf("%s: logged in as %s, want %s: %v", name, got, c.want, err)

@@ -10,8 +10,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -29,17 +29,17 @@ func startTeamWithMotd(t *testing.T) (*fronttest.FakeHealthNode, *fronttest.Serv
 
 func TestLoginWithoutMajorityShowsMotdOnlyToAdmittedKey(t *testing.T) {
 	alice := testkey.ID("alice")
-	waiting := session.Health{Standing: session.Waiting, For: time.Minute}
+	waiting := host.Health{Standing: host.Waiting, For: time.Minute}
 	for name, c := range map[string]struct {
-		health    session.Health
+		health    host.Health
 		commands  []fsm.Command
 		suspended bool
 		shown     bool
 	}{
 		"waiting":       {health: waiting, shown: true},
-		"lost":          {health: session.Health{Standing: session.Lost}, shown: true},
-		"starting":      {health: session.Health{Standing: session.Starting}},
-		"removed node":  {health: session.Health{Standing: session.Lost, Removed: true}},
+		"lost":          {health: host.Health{Standing: host.Lost}, shown: true},
+		"starting":      {health: host.Health{Standing: host.Starting}},
+		"removed node":  {health: host.Health{Standing: host.Lost, Removed: true}},
 		"after restore": {health: waiting, suspended: true},
 		"unlisted key":  {health: waiting, commands: []fsm.Command{fsm.Disallow{Identity: alice}}},
 		"banned user":   {health: waiting, commands: []fsm.Command{fsm.Ban{What: ban.Out, Subject: string(alice)}}},
@@ -77,7 +77,7 @@ func TestLoginWithoutMajorityShowsMotdOnlyToAdmittedKey(t *testing.T) {
 // The client of release 0.7.0 refuses a reply that has more than these two fields.
 func TestReadyReplyHasMotdOnlyOnRequest(t *testing.T) {
 	node, h := startTeamWithMotd(t)
-	node.SetHealth(session.Waiting, time.Minute)
+	node.SetHealth(host.Waiting, time.Minute)
 	_, answer, err := h.Dial("alice", "alice").SendRequest(resume.ReadyRequest, true, nil)
 	h.Must(err)
 	var ready struct{ Node, Trouble string }

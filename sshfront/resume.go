@@ -8,8 +8,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/member"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
-	"moniker/sshfront/terminal/session"
 )
 
 // This file handles the requests of moniker chat, which moves a terminal from node to node. See package resume.
@@ -45,7 +45,7 @@ func (c *conn) handleAccountRequest(r *ssh.Request) {
 // removed node cannot know that.
 func (c *conn) handleNodesRequest(r *ssh.Request) {
 	health := c.srv.Health()
-	if !r.WantReply || health.Standing == session.Starting || health.Removed || c.newClient().NotAdmitted() != "" {
+	if !r.WantReply || health.Standing == host.Starting || health.Removed || c.newClient().NotAdmitted() != "" {
 		reply(r, false)
 		return
 	}

@@ -16,8 +16,8 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -201,11 +201,11 @@ func TestTerminalFailsOverWhenNodeLosesQuorum(t *testing.T) {
 	w := fakecluster.New(t)
 	var cut atomic.Bool
 	n1 := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
-		c.Health = func() session.Health {
+		c.Health = func() host.Health {
 			if cut.Load() {
-				return session.Health{Standing: session.ReadOnly, For: time.Minute}
+				return host.Health{Standing: host.ReadOnly, For: time.Minute}
 			}
-			return session.Health{Standing: session.Serving}
+			return host.Health{Standing: host.Serving}
 		}
 	})
 	n2 := fronttest.StartServer(t, w.N2, nil)

@@ -16,7 +16,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/host"
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/terminal/session"
@@ -91,7 +90,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
 	wg.Go(func() { s.watchHostKeys(ctx) })
-	if pusher := host.PusherOf(s.Host.Host); pusher != nil {
+	if pusher := s.Host.Pusher(); pusher != nil {
 		wg.Go(func() { pusher.Run(ctx) })
 	}
 	for pause := time.Duration(0); ; {

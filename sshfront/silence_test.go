@@ -11,7 +11,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/testkey"
 )
@@ -47,7 +47,7 @@ func TestSilentClientGetsKeepaliveBeforeBeingDropped(t *testing.T) {
 			w := fakecluster.New(t)
 			w.Set(setting.KeepaliveMisses, misses)
 			w.Set(setting.KeepaliveHold, 0)
-			srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
+			srv, err := New(Config{HostKeys: testkey.HostKeys, Config: host.Config{NodeName: "n1", Cluster: w.N1, Archive: w}})
 			if err != nil {
 				t.Fatal(err)
 			}

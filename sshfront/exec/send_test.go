@@ -9,8 +9,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/long"
@@ -131,12 +131,12 @@ func TestTerminalLoginIsAnnouncedEvenIfUserRanSendCommandBefore(t *testing.T) {
 type flakyNode struct{ *fakecluster.Node }
 
 type flakySeat struct {
-	session.Seat
+	host.Seat
 	wake func()
 	n    int
 }
 
-func (f flakyNode) Open(who id.Identity, key id.Fingerprint, wake func()) session.Seat {
+func (f flakyNode) Open(who id.Identity, key id.Fingerprint, wake func()) host.Seat {
 	return &flakySeat{Seat: f.Node.Open(who, key, wake), wake: wake}
 }
 
@@ -144,10 +144,10 @@ func (s *flakySeat) Do(build func(id.Session, id.Token) fsm.Command, done func(f
 	s.n++
 	switch s.n % 50 {
 	case 0:
-		done(fsm.Answer{}, session.ErrUnsent)
+		done(fsm.Answer{}, host.ErrUnsent)
 		s.wake()
 	case 1:
-		s.Seat.Do(build, func(fsm.Answer, error) { done(fsm.Answer{}, session.ErrUnknown) })
+		s.Seat.Do(build, func(fsm.Answer, error) { done(fsm.Answer{}, host.ErrUnknown) })
 		s.wake()
 	default:
 		s.Seat.Do(build, done)

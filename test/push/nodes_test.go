@@ -13,7 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/fsm/id"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/sim"
 	"moniker/transport/memnet"
 )
@@ -59,7 +59,7 @@ func (ns *nodes) startFront(n *sim.Node) {
 	process := adapter{n.Node}
 	front, err := sshfront.New(sshfront.Config{
 		HostKeys: func() []ssh.Signer { return []ssh.Signer{key} },
-		Config: session.Config{
+		Config: host.Config{
 			NodeName: n.Name, Cluster: process, Archive: n.Archive(), Now: n.Clock.Now, Health: process.health,
 			PushURL: "http://ntfy.invalid", PushTransport: link{ns.server, func() leader { return inCurrentTerm(n) }},
 		},
@@ -164,18 +164,18 @@ func (ns *nodes) heal() {
 	ns.wait(stepDown) // the returning nodes may cause an election
 }
 
-// adapter implements session.Cluster for a front end without connections.
+// adapter implements host.Cluster for a front end without connections.
 type adapter struct{ *cluster.Node }
 
-func (adapter) Open(id.Identity, id.Fingerprint, func()) session.Seat { panic("no client connects") }
+func (adapter) Open(id.Identity, id.Fingerprint, func()) host.Seat { panic("no client connects") }
 
-func (a adapter) Feed() session.Feed { return a.Node.Feed() }
+func (a adapter) Feed() host.Feed { return a.Node.Feed() }
 
-func (a adapter) health() session.Health {
-	standings := [...]session.Standing{
-		cluster.Starting: session.Starting, cluster.Serving: session.Serving, cluster.Waiting: session.Waiting,
-		cluster.ReadOnly: session.ReadOnly, cluster.Lost: session.Lost,
+func (a adapter) health() host.Health {
+	standings := [...]host.Standing{
+		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
+		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
 	}
 	h := a.Health()
-	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Leader: h.Leader}
+	return host.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Leader: h.Leader}
 }

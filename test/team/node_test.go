@@ -20,8 +20,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fake"
 	"moniker/test/support/memlog"
 )
@@ -53,9 +53,9 @@ func startNode(t *rapid.T, level uint64) *node {
 	hostKeys := []ssh.Signer{fake.Key("host")}
 	front, err := sshfront.New(sshfront.Config{
 		HostKeys: func() []ssh.Signer { return hostKeys },
-		Config: session.Config{
+		Config: host.Config{
 			NodeName: "n1", Cluster: n, Archive: &n.log.Archive, Now: time.Now,
-			Health: func() session.Health { return session.Health{Standing: session.Serving} },
+			Health: func() host.Health { return host.Health{Standing: host.Serving} },
 		},
 	})
 	n.must(err)
@@ -98,9 +98,11 @@ func (n *node) Propose(_ context.Context, c fsm.Command) (answer fsm.Answer, _ e
 	return answer, nil
 }
 
-func (n *node) Read(context.Context) error                            { return nil }
-func (n *node) Feed() session.Feed                                    { return &n.feed }
-func (n *node) Open(id.Identity, id.Fingerprint, func()) session.Seat { panic("no session is opened") }
+func (n *node) Read(context.Context) error { return nil }
+func (n *node) Feed() host.Feed            { return &n.feed }
+func (n *node) Open(id.Identity, id.Fingerprint, func()) host.Seat {
+	panic("no session is opened")
+}
 
 // state may be read between commands.
 func (n *node) state() *fsm.State { return n.log.State }

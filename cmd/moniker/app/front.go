@@ -20,7 +20,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 )
 
 // newSSHServer returns the SSH server of a node.
@@ -33,10 +33,10 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: resources.ClientMemoryBudget(),
 		OpenFiles: resources.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
-		Config: session.Config{
+		Config: host.Config{
 			NodeName: p.record.Name, Cluster: clusterAdapter{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport,
-			Health: func() session.Health { return toSessionHealth(n.Health()) },
+			Health: func() host.Health { return toSessionHealth(n.Health()) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
 	})
@@ -74,17 +74,17 @@ func sshCommandsForOtherNodes(n admin.Node, self datadir.Record, name, user stri
 // The types below adapt a cluster.Node to the interfaces of sshfront, which must not import
 // cluster.
 
-func toSessionHealth(h cluster.Health) session.Health {
-	standings := [...]session.Standing{
-		cluster.Starting: session.Starting, cluster.Serving: session.Serving, cluster.Waiting: session.Waiting,
-		cluster.ReadOnly: session.ReadOnly, cluster.Lost: session.Lost,
+func toSessionHealth(h cluster.Health) host.Health {
+	standings := [...]host.Standing{
+		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
+		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
 	}
-	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
+	return host.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
 }
 
 type clusterAdapter struct{ *cluster.Node }
 
-func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func()) session.Seat {
+func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func()) host.Seat {
 	return seatAdapter{c.Node.Open(identity, key, wake)}
 }
 
@@ -93,7 +93,7 @@ func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.A
 	return a, toSessionError(err)
 }
 
-func (c clusterAdapter) Feed() session.Feed { return c.Node.Feed() }
+func (c clusterAdapter) Feed() host.Feed { return c.Node.Feed() }
 
 type seatAdapter struct{ *cluster.Seat }
 
@@ -111,7 +111,7 @@ func (s seatAdapter) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, er
 	return a, toSessionError(err)
 }
 
-func (s seatAdapter) Holds() session.Holding { return session.Holding(s.Seat.Holds()) }
+func (s seatAdapter) Holds() host.Holding { return host.Holding(s.Seat.Holds()) }
 
 // toSessionError translates an error from package cluster into one of the errors that package session defines.
 func toSessionError(err error) error {
@@ -119,11 +119,11 @@ func toSessionError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, cluster.ErrDiskFull):
-		return fmt.Errorf("%w: %w", session.ErrUnsent, session.ErrDiskFull)
+		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrDiskFull)
 	case errors.Is(err, cluster.ErrBusy):
-		return fmt.Errorf("%w: %w", session.ErrUnsent, session.ErrBusy)
+		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrBusy)
 	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
-		return fmt.Errorf("%w: %w", session.ErrUnsent, err)
+		return fmt.Errorf("%w: %w", host.ErrUnsent, err)
 	}
-	return fmt.Errorf("%w: %w", session.ErrUnknown, err)
+	return fmt.Errorf("%w: %w", host.ErrUnknown, err)
 }

@@ -12,7 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/memlog"
 )
 
@@ -56,8 +56,8 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 }
 
 func TestSessionErrorPreservesRejectionReason(t *testing.T) {
-	for from, want := range map[error]error{cluster.ErrBusy: session.ErrBusy, cluster.ErrDiskFull: session.ErrDiskFull} {
-		if got := toSessionError(from); !errors.Is(got, want) || !errors.Is(got, session.ErrUnsent) {
+	for from, want := range map[error]error{cluster.ErrBusy: host.ErrBusy, cluster.ErrDiskFull: host.ErrDiskFull} {
+		if got := toSessionError(from); !errors.Is(got, want) || !errors.Is(got, host.ErrUnsent) {
 			t.Errorf("%v becomes %v", from, got)
 		}
 	}

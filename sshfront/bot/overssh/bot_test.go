@@ -13,7 +13,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -290,13 +289,13 @@ func TestBotRequestWaitsWhileItsProposalIsStalled(t *testing.T) {
 func TestBotIsNotifiedOfQuorumLoss(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	b := h.LogInBot("echo", "")
-	m.SetHealth(session.Waiting, 0) // simulate a leader election
+	m.SetHealth(host.Waiting, 0) // simulate a leader election
 	b.Send(`{"do":"say","id":"1","room":"#lobby","text":"through an election"}`)
 	b.WaitForEvent("done")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	b.WaitForEvent("cut off")
 	b.Send(`{"do":"say","id":"2","room":"#lobby","text":"held"}`)
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	for l := b.Next(); l.Event != "serving"; l = b.Next() {
 		if l.Event == "done" {
 			t.Errorf("a request was done without a majority: %+v", l)
@@ -305,7 +304,7 @@ func TestBotIsNotifiedOfQuorumLoss(t *testing.T) {
 	if l := b.WaitForEvent("done"); l.Request != "2" {
 		t.Errorf("%+v", l)
 	}
-	m.SetHealth(session.Lost, time.Hour)
+	m.SetHealth(host.Lost, time.Hour)
 	if l := b.WaitForEvent("bye"); l.Error != "unreachable" {
 		t.Errorf("%+v", l)
 	}

@@ -19,7 +19,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/setting"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -121,7 +121,7 @@ func TestEchoExampleRetriesAfterFullDisk(t *testing.T) {
 	alice := n2.LogInBot("alice", "")
 	alice.Send(`{"do":"say","to":"echo","text":"one"}`)
 	alice.WaitForEvent("done")
-	w.DeclinePosts.Store(new(session.ErrDiskFull))
+	w.DeclinePosts.Store(new(host.ErrDiskFull))
 	ln, err := net.Listen("tcp", n1.Addr)
 	n1.Must(err)
 	fronttest.StartServerOnListener(t, ln, w.N1, nil)

@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat/chathistory"
 )
 
 // serializedArchive is an Archive that runs one user's queries one at a time, across all their connections. The
@@ -15,7 +16,7 @@ type serializedArchive struct {
 }
 
 // serializedArchiveForUser returns an Archive that runs the given user's queries one at a time.
-func (h *Host) serializedArchiveForUser(who id.Identity) Archive {
+func (h *Host) serializedArchiveForUser(who id.Identity) chathistory.Archive {
 	return serializedArchive{h, who}
 }
 

@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/text/lang"
 )
 
@@ -36,9 +35,6 @@ type Cluster interface {
 	// Feed returns the events that this node has applied.
 	Feed() Feed
 }
-
-// Archive stores all messages of the cluster, including those that are no longer in memory.
-type Archive = chathistory.Archive
 
 // Standing is the health level of a node, which says how well it can serve its users.
 type Standing byte

@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/push"
 	"moniker/sshfront/limit/scheduler"
 )
@@ -19,7 +20,7 @@ import (
 type Config struct {
 	NodeName string // name shown to users, such as "n1"
 	Cluster  Cluster
-	Archive  Archive
+	Archive  chathistory.Archive
 	Health   func() Health                    // must be cheap; if nil, the node is always Serving
 	Others   func(name, user string) []string // returns commands for connecting to other nodes, given a nickname and SSH user; may be nil
 	Logger   hclog.Logger                     // if nil, nothing is logged

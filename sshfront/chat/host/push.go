@@ -31,8 +31,8 @@ func newPusher(c Config) *push.Pusher {
 	})
 }
 
-// PusherOf returns the pusher of a node, or nil. It is not a method, because package session exports those.
-func PusherOf(h *Host) *push.Pusher { return h.pusher }
+// Pusher returns the node's pusher, or nil if the node sends no pushes.
+func (h *Host) Pusher() *push.Pusher { return h.pusher }
 
 // PushTest returns a function that sends the client's user a test push, waits for the ntfy server and describes the
 // result. Any goroutine may call the function. PushTest returns nil if the user has push off.

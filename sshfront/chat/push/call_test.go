@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -262,7 +262,7 @@ func TestLeaderStopsCallingWhenItLosesMajority(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.answerWith(func(http.ResponseWriter, request) {
 			<-time.After(atOnce)
-			f.setHealth("", session.Waiting)
+			f.setHealth("", host.Waiting)
 		})
 		f.callUsers(20)
 		f.AssertEqual("requests", len(f.requestsWithin(time.Minute)), 16)

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -42,7 +42,7 @@ type fixture struct {
 	began  time.Time
 
 	mu       sync.Mutex
-	health   session.Health
+	health   host.Health
 	handler  func(http.ResponseWriter, request)
 	requests []request
 }
@@ -50,11 +50,11 @@ type fixture struct {
 func withFixture(t *testing.T, test func(*fixture)) {
 	fronttest.WithFixture(t, func(base *fronttest.Fixture) {
 		f := &fixture{Fixture: base, began: time.Now()}
-		f.setHealth("n1", session.Serving)
+		f.setHealth("n1", host.Serving)
 		f.server = fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) {
 			c.PushURL, c.PushToken, c.PushTransport = "https://ntfy.example.org", token, f
 			c.Logger = hclog.New(&hclog.LoggerOptions{Output: &f.log, Level: hclog.Trace})
-			c.Health = func() session.Health {
+			c.Health = func() host.Health {
 				f.mu.Lock()
 				defer f.mu.Unlock()
 				return f.health
@@ -74,10 +74,10 @@ func (f *fixture) subscribe(name, value string) {
 	f.ApplyAsUser(name, fsm.SetPush{Value: value, Topic: "topic-of-" + name})
 }
 
-func (f *fixture) setHealth(leader string, s session.Standing) {
+func (f *fixture) setHealth(leader string, s host.Standing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.health = session.Health{Leader: leader, Standing: s}
+	f.health = host.Health{Leader: leader, Standing: s}
 }
 
 // answerWith sets how ntfy answers. A push is accepted if the handler is nil or sends nothing.

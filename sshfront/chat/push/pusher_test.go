@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -179,20 +179,20 @@ func TestMentionThatFeedLostIsPushed(t *testing.T) {
 
 func TestOnlyLeaderWithMajorityPushesAndLooksBack(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.setHealth("n2", session.Serving)
+		f.setHealth("n2", host.Serving)
 		f.Post("bob", "ops", "alice: too old")
 		f.Cluster.AdvanceAndRenew(2 * id.Minute)
 		f.Post("carol", "ops", "alice: recent")
 		f.Cluster.Advance(14 * id.Minute) // without an entry, so the clock of the state stands still
 		f.expectWithin(time.Minute)
-		f.setHealth("n1", session.Waiting)
+		f.setHealth("n1", host.Waiting)
 		f.expectWithin(time.Minute)
-		f.setHealth("n1", session.Serving)
+		f.setHealth("n1", host.Serving)
 		f.expectWithin(7*time.Second, "#ops carol: alice: recent")
 
-		f.setHealth("", session.Waiting)
+		f.setHealth("", host.Waiting)
 		f.Wait(5 * time.Second)
-		f.setHealth("n1", session.Serving)
+		f.setHealth("n1", host.Serving)
 		f.expectWithin(5 * time.Minute)
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -24,7 +24,7 @@ func TestQueuedMessagesAreNotSentToAnotherRoom(t *testing.T) {
 	bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 	alice.Type("/query bob\r")
 	alice.WaitForText("@bob alice> ")
-	m.SetHealth(session.Waiting, 3*time.Second)
+	m.SetHealth(host.Waiting, 3*time.Second)
 	alice.WaitForText("What you type waits here, unsent.")
 	alice.Type("between us\r")
 	alice.WaitForText(" 1 unsent")
@@ -34,7 +34,7 @@ func TestQueuedMessagesAreNotSentToAnotherRoom(t *testing.T) {
 	alice.WaitForText(" 3 unsent")
 	alice.Type("to all\r")
 	alice.WaitForText(" 4 unsent")
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	bob.WaitForText("[alice]  between us")
 	bob.WaitForText("alice  to all")
 	bob.AssertNotShown("alice  between us")
@@ -104,7 +104,7 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 99}, Identity: testkey.ID("mallory"), Nick: fake.Name("alice"), By: testkey.ID("mallory").First()})
 		refused := m.Cluster.Apply(m.Cluster.N2.Inc,
 			fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})
-		m.SetHealth(session.Serving, 0)
+		m.SetHealth(host.Serving, 0)
 		m.Seat().ForceDetach(&refused)
 		alice.WaitForText("What you typed for #lobby was not sent. To get it back, press Up.")
 		alice.WaitForText("Another nickname [alice2]: draft")

@@ -41,7 +41,7 @@ type receiptConn interface {
 // base holds the state that all components of a session share.
 type base struct {
 	host      *host.Host
-	client    *Client
+	client    *host.Client
 	conn      Conn
 	kind      clientkind.Kind
 	ctx       context.Context // canceled when the SSH channel closes
@@ -67,7 +67,7 @@ type base struct {
 	pendingConfirmation string      // the warning that the previous line produced; the next line may confirm the action that the warning was about
 }
 
-// callAsync runs the given function on another goroutine with a timeout of Limits.Commit. If the function returns a
+// callAsync runs the given function on another goroutine with a timeout of host.Limits.Commit. If the function returns a
 // non-nil callback, the session loop runs that callback.
 func (b *base) callAsync(call func(context.Context) (then func())) {
 	ctx, cancel := context.WithTimeout(b.ctx, b.host.Limits.Commit)
@@ -259,12 +259,12 @@ func (b *base) echoCommand(text string) {
 }
 
 // reportRequestError notifies the user that the cluster did not answer a request. err is the error returned by the
-// Seat.
+// host.Seat.
 func (b *base) reportRequestError(what string, err error) {
 	switch {
-	case errors.Is(err, ErrUnsent):
+	case errors.Is(err, host.ErrUnsent):
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not asked for; nothing was changed.", what))
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrUnknown):
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, host.ErrUnknown):
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was asked for, and nobody has answered yet.", what))
 	default:
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not answered.", what))

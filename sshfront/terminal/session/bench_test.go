@@ -12,6 +12,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/terminal/screen"
 	"moniker/test/support/fakecluster"
 )
 
@@ -33,10 +35,10 @@ func BenchmarkFanOut(b *testing.B) {
 	keys, keyboard := io.Pipe()
 	defer keyboard.Close()
 	cluster := newLaggingNode(b)
-	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
+	host := NewHost(host.Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
 	token := cluster.Apply(leaderNode, fsm.Attach{Session: bobSession, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
 	for i := range users {
-		name, term := fmt.Sprint("user", i), &Terminal{PTY: true, Term: "xterm-256color"}
+		name, term := fmt.Sprint("user", i), &screen.Terminal{PTY: true, Term: "xterm-256color"}
 		term.Resize(80, 24)
 		ctx, hangUp := context.WithCancel(context.Background())
 		s := New(host, host.NewClient(id.Fingerprint(idOf(name)), name, &net.TCPAddr{}), responsiveConn{}, Channel{

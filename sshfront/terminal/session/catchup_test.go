@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 )
 
@@ -279,7 +280,7 @@ func BenchmarkMorning(b *testing.B) {
 			cluster.Apply(leaderNode, fsm.Post{Session: bobSession, Token: bob, Room: name, Text: fmt.Sprint("a line of the usual length about build ", n)})
 		}
 	}
-	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
+	host := NewHost(host.Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
 	for b.Loop() {
 		c := startSession(host, "alice", id.Fingerprint(idOf("alice")), wideTerminal(), nil)
 		if _, ok := c.out.Await(func(s string) bool {

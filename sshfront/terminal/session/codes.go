@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/keycode"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
@@ -77,7 +78,7 @@ func (c pairingCodeRedeemer) redeemAtLogin(code keycode.Code) {
 // contained the code, if any.
 func (c pairingCodeRedeemer) redeem(line slash.Line, code keycode.Code) {
 	if c.client.Identity().Guest() {
-		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Create one, connect with it, and type the code there: %s", MakeKey))
+		c.refuseAndReprompt(c.screen.Text("You have no key that the code could add. Create one, connect with it, and type the code there: %s", texts.MakeKey))
 		return
 	}
 	if err := c.client.Actor().CheckMayRedeemKeyCode(); err != nil {

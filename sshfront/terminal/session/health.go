@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
 )
@@ -44,7 +45,7 @@ func (n outageNotifier) showOutageOver(stalled bool, lasted lang.Span) {
 func (n outageNotifier) showOutage(removed bool) {
 	node, u := n.host.NodeName, n.texts()
 	switch level := n.outage.Level; {
-	case level == Lost:
+	case level == host.Lost:
 		text := u.Lang.Text("%s has been cut off for so long that %s may have another owner now.", node, u.Name.Display)
 		if removed {
 			text = u.Lang.Text("%s was removed from the cluster. %s", node, u.NameKept())
@@ -52,9 +53,9 @@ func (n outageNotifier) showOutage(removed bool) {
 		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
 		n.lifecycle.finish(endNodeLost)
 	case n.kind == clientkind.Resumable: // "moniker chat" fails over by itself, so showing the outage in the status row is enough.
-	case level == Waiting && n.outage.Disk:
+	case level == host.Waiting && n.outage.Disk:
 		n.screen.ShowSystem(u.Lang.Text("The disk of %s is stalled. What you type waits here, unsent.", node), true)
-	case level == Waiting:
+	case level == host.Waiting:
 		n.screen.ShowSystem(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:
 		n.screen.ShowSystem(u.Lang.Text("Read-only. %s", u.NameKept())+n.otherNodesHint(u.Lang.Text(" If another node answers, come back through it:")), true)

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/timeline"
 	"moniker/sshfront/text/lang"
@@ -196,7 +197,7 @@ func (l *loginFlow) handleClaimError(n lease.Nick, err error) {
 	case p == attached:
 		l.reportRequestError(n.Display, err)
 	case p != reattaching:
-		l.lifecycle.finish(l.reportLoginUnanswered(!errors.Is(err, ErrUnsent)))
+		l.lifecycle.finish(l.reportLoginUnanswered(!errors.Is(err, host.ErrUnsent)))
 	case l.absence.resumed: // The client will fail over to another node.
 		l.lifecycle.finish(endOutcomeUnknown)
 	default:

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/long"
 )
@@ -106,7 +107,7 @@ type accessSnapshot struct {
 // newTestEnv returns an environment in which alice has two terminals in #ops. Bob is the room's operator.
 func newTestEnv(t testing.TB) *testEnv {
 	r := &testEnv{cluster: newLaggingNode(t), posted: map[string]postedWord{}, typed: map[string]string{}}
-	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.Log.Archive})
+	r.host = NewHost(host.Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.Log.Archive})
 	r.apply(fsm.Attach{Session: bobSession, Identity: idOf("bob"), Nick: nameOf("bob")})
 	r.apply(fsm.Join{Session: bobSession, Token: r.token("bob"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	for i := range 2 {

@@ -12,18 +12,19 @@ import (
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/line"
 	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/screen"
 )
 
 func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		var standing atomic.Int32
-		standing.Store(int32(Serving))
-		health := func() Health { return Health{Standing: Standing(standing.Load())} }
-		h := NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: r.host.Archive, Health: health})
-		carol, dave := connect(h, "carol", idOf("carol").First()), connectWithTerminal(h, "dave", idOf("dave").First(), &Terminal{})
+		standing.Store(int32(host.Serving))
+		health := func() host.Health { return host.Health{Standing: host.Standing(standing.Load())} }
+		h := NewHost(host.Config{NodeName: "n2", Cluster: r.cluster, Archive: r.host.Archive, Health: health})
+		carol, dave := connect(h, "carol", idOf("carol").First()), connectWithTerminal(h, "dave", idOf("dave").First(), &screen.Terminal{})
 		defer carol.hangUp()
 		defer dave.hangUp()
-		becomes := func(s Standing) {
+		becomes := func(s host.Standing) {
 			synctest.Wait()
 			standing.Store(int32(s))
 			for _, seat := range r.cluster.Seats() {
@@ -31,10 +32,10 @@ func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		becomes(ReadOnly)
+		becomes(host.ReadOnly)
 		carol.typeInput("/join #secret\rtext\r")
 		dave.typeInput("/join #secret\ntext\n")
-		becomes(Serving)
+		becomes(host.Serving)
 		if got := r.postedTexts("#lobby"); got != "" || !strings.Contains(dave.err.String(), "Not sent: text") {
 			t.Errorf("said in the lobby: %q; stderr: %s", got, dave.err.String())
 		}
@@ -76,7 +77,7 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 func TestPipeClientCannotEvictTerminal(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		r.apply(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
-		script := connectWithTerminal(r.host, "alice", idOf("alice").First(), &Terminal{})
+		script := connectWithTerminal(r.host, "alice", idOf("alice").First(), &screen.Terminal{})
 		defer script.hangUp()
 		synctest.Wait()
 		if r.all[0].hasEnded() || r.all[1].hasEnded() || !script.hasEnded() || !strings.Contains(script.err.String(), "2 sessions, which is the limit") {
@@ -87,7 +88,7 @@ func TestPipeClientCannotEvictTerminal(t *testing.T) {
 
 func TestNicknameGeneratedForReadOnlyCommandIsNotUsedForPosting(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
-		as := func(name string) *Client {
+		as := func(name string) *host.Client {
 			c := r.host.NewClient(idOf("ci").First(), name, &net.TCPAddr{})
 			c.Identify()
 			return c

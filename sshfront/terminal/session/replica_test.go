@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/terminal/screen"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 )
@@ -58,8 +59,8 @@ func (c *client) Write(b []byte) (int, error) {
 }
 
 // wideTerminal returns a large terminal without colours.
-func wideTerminal() *Terminal {
-	term := &Terminal{PTY: true, Term: "xterm", Env: map[string]string{"NO_COLOR": "1"}}
+func wideTerminal() *screen.Terminal {
+	term := &screen.Terminal{PTY: true, Term: "xterm", Env: map[string]string{"NO_COLOR": "1"}}
 	term.Resize(250, 60)
 	return term
 }
@@ -71,19 +72,19 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 
 // connectWithTerminal starts a session and lets the login run. If term has no PTY, the client acts as a program. It
 // must be called in a synctest bubble.
-func connectWithTerminal(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
+func connectWithTerminal(host *Host, user string, key id.Fingerprint, term *screen.Terminal) *client {
 	c := startSession(host, user, key, term, nil)
 	synctest.Sleep(inputDelay) // The login may wait this long for type-ahead.
 	return c
 }
 
 // startSession starts a session without waiting for the login. saved is the resume state of "moniker chat", or nil.
-func startSession(host *Host, user string, key id.Fingerprint, term *Terminal, saved *resume.State) *client {
+func startSession(host *Host, user string, key id.Fingerprint, term *screen.Terminal, saved *resume.State) *client {
 	return startSessionOnConn(responsiveConn{}, host, user, key, term, saved)
 }
 
 // startSessionOnConn starts a session on conn without waiting for the login.
-func startSessionOnConn(conn Conn, host *Host, user string, key id.Fingerprint, term *Terminal, saved *resume.State) *client {
+func startSessionOnConn(conn Conn, host *Host, user string, key id.Fingerprint, term *screen.Terminal, saved *resume.State) *client {
 	c := &client{keys: make(chan []byte), done: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	server, stop := context.WithCancel(context.Background())

@@ -282,7 +282,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	case reason != nil:
 		r.screen.ShowRefusal(p.ExplainRefusal(r.screen.Text("%s", reason)))
 		r.places.handleFailedCommand(p.line)
-	case errors.Is(err, ErrUnsent):
+	case errors.Is(err, host.ErrUnsent):
 		if p.SkippedStepsText != "" {
 			r.screen.ShowRefusal(p.SkippedStepsText)
 		}

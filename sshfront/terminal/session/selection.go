@@ -27,7 +27,7 @@ const (
 // messageSelector lets the user select a message, and describes the selection. The prompt holds the selection itself.
 type messageSelector struct {
 	host     *host.Host
-	client   *Client
+	client   *host.Client
 	screen   *screen.Screen
 	timeline *timeline.Timeline
 	view     *view

@@ -16,27 +16,27 @@ import (
 
 // failingCluster is a cluster whose seats fail every command.
 type failingCluster struct {
-	Cluster
+	host.Cluster
 	err error
 }
 
-func (f failingCluster) Open(who id.Identity, key id.Fingerprint, wake func()) Seat {
+func (f failingCluster) Open(who id.Identity, key id.Fingerprint, wake func()) host.Seat {
 	return &failingSeat{f.Cluster.Open(who, key, wake), f.err}
 }
 
-// failingSeat fails its first command with err, and all later ones with ErrUnsent.
+// failingSeat fails its first command with err, and all later ones with host.ErrUnsent.
 type failingSeat struct {
-	Seat
+	host.Seat
 	err error
 }
 
 func (s *failingSeat) Do(_ func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
 	done(fsm.Answer{}, s.err)
-	s.err = ErrUnsent
+	s.err = host.ErrUnsent
 }
 
 // openSender logs a client in as an exec command does. The returned function logs it out.
-func openSender(t *testing.T, c *Client) (s *host.Sender, end func()) {
+func openSender(t *testing.T, c *host.Client) (s *host.Sender, end func()) {
 	t.Helper()
 	c.Identify()
 	user := c.NewCommandSession(false)
@@ -48,11 +48,11 @@ func openSender(t *testing.T, c *Client) (s *host.Sender, end func()) {
 }
 
 // A script may resend a message that is reported as unsent. If the first attempt may have succeeded, Send must
-// therefore not return ErrUnsent, even if a later retry fails with that error.
+// therefore not return host.ErrUnsent, even if a later retry fails with that error.
 func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
-	for first, wrong := range map[error]error{ErrUnknown: ErrUnsent, ErrUnsent: ErrUnknown} {
+	for first, wrong := range map[error]error{host.ErrUnknown: host.ErrUnsent, host.ErrUnsent: host.ErrUnknown} {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
-			node := NewHost(Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}, Archive: r.host.Archive})
+			node := NewHost(host.Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}, Archive: r.host.Archive})
 			script := node.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
 			s, end := openSender(t, script)
 			defer end()

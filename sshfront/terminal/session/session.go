@@ -54,7 +54,7 @@ type Session struct {
 
 // Channel holds the streams and contexts of the SSH channel on which a session runs.
 type Channel struct {
-	Terminal       *Terminal
+	Terminal       *screen.Terminal
 	Resume         *resume.State // state that "moniker chat" brings from its previous node; nil for other clients
 	Input          io.Reader
 	Output, Errors io.Writer
@@ -67,7 +67,7 @@ type Channel struct {
 }
 
 // New returns a session for a client on a channel. Call Run to start it.
-func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
+func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	saved := ch.Resume
 	ch.Resume = nil // The resume state may be large, so the session retains only what it needs.
 	s := &Session{ch: ch, in: make(chan []byte, 1), quit: make(chan struct{})}

@@ -8,6 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/texts"
 	"moniker/test/support/fakecluster"
 )
@@ -103,7 +104,7 @@ func TestNextIdleCheckIsScheduledAtIdleDeadline(t *testing.T) {
 // acknowledged read positions belong to the old seat.
 func TestPendingReadPositionsApplyToOldSeatAfterIdentitySwitch(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		reads := func(s Seat) int { return s.(*fakecluster.Seat).ReadCalls() }
+		reads := func(s host.Seat) int { return s.(*fakecluster.Seat).ReadCalls() }
 		r.postAsBob("hello")
 		synctest.Wait()
 		asked, before := alice.session.base.user.Seat(), 0

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/terminal/screen"
 )
@@ -152,7 +153,7 @@ func (s *shutdown) reportFinalReadPositions() {
 }
 
 // reportReadPositions reports to the node the read positions whose output the client has acknowledged.
-func reportReadPositions(seat Seat, marks screen.Marks) {
+func reportReadPositions(seat host.Seat, marks screen.Marks) {
 	for _, m := range marks {
 		seat.Read(m.Place, m.At)
 	}

@@ -4,11 +4,13 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"moniker/sshfront/terminal/screen"
 )
 
 // connectPipe starts a session for carol without a terminal.
 func connectPipe(r *testEnv) *client {
-	return connectWithTerminal(r.host, "carol", idOf("carol").First(), &Terminal{})
+	return connectWithTerminal(r.host, "carol", idOf("carol").First(), &screen.Terminal{})
 }
 
 func TestShutdownReportsUnreadPipedInput(t *testing.T) {

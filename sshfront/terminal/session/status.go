@@ -7,6 +7,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/queue"
 	"moniker/sshfront/terminal/screen"
 	"moniker/sshfront/text/lang"
@@ -191,9 +192,9 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 // nodeStatusItem returns the status row item for an outage or a reconnect, or "".
 func (s *statusArea) nodeStatusItem() string {
 	switch {
-	case s.outage.Level == Waiting && s.outage.Disk:
+	case s.outage.Level == host.Waiting && s.outage.Disk:
 		return s.outageText()
-	case s.outage.Level == Waiting:
+	case s.outage.Level == host.Waiting:
 		return s.screen.Text("%s: no majority for %s", s.host.NodeName, lang.Span(render.Ago(time.Since(s.outage.Began))))
 	case s.outage.Level > 0:
 		return s.screen.Text("read-only: %s", s.outageText())

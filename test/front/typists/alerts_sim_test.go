@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/bridgetest"
 	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
@@ -241,7 +241,7 @@ func (s *alertSim) dropNextCommandResult() {
 }
 
 func (s *alertSim) fillDisks() {
-	s.cluster.DeclinePosts.Store(new(session.ErrDiskFull))
+	s.cluster.DeclinePosts.Store(new(host.ErrDiskFull))
 	s.waitOutFault("the disks are full")
 	s.cluster.DeclinePosts.Store(nil)
 }

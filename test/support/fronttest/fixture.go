@@ -26,8 +26,8 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/terminal/session"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/testkey"
@@ -86,17 +86,17 @@ func (f *Fixture) AssertLogged(want string) {
 	}
 }
 
-func (f *Fixture) health() session.Health {
+func (f *Fixture) health() host.Health {
 	if f.Removed.Load() {
-		return session.Health{Standing: session.Lost, Removed: true}
+		return host.Health{Standing: host.Lost, Removed: true}
 	}
 	if f.Starting.Load() {
-		return session.Health{Standing: session.Starting}
+		return host.Health{Standing: host.Starting}
 	}
 	if since := f.quorumLostAt.Load(); since != nil {
-		return session.Health{Standing: session.Waiting, For: time.Since(*since), Away: time.Since(*since)}
+		return host.Health{Standing: host.Waiting, For: time.Since(*since), Away: time.Since(*since)}
 	}
-	return session.Health{Standing: session.Serving}
+	return host.Health{Standing: host.Serving}
 }
 
 // SetQuorum makes n1 lose or regain its quorum.

@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 )
 
@@ -16,41 +16,41 @@ import (
 type FakeHealthNode struct {
 	*SeatTrackingNode
 	Mu sync.Mutex
-	H  session.Health
+	H  host.Health
 }
 
 // NewFakeHealthNode starts a server on a node whose health the test sets.
 func NewFakeHealthNode(t *testing.T) (*FakeHealthNode, *Server) {
-	return NewFakeHealthNodeWithLimits(t, func(*session.Limits) {})
+	return NewFakeHealthNodeWithLimits(t, func(*host.Limits) {})
 }
 
 // NewFakeHealthNodeWithLimits starts a server with changed limits on a node whose health the test sets.
-func NewFakeHealthNodeWithLimits(t *testing.T, limit func(*session.Limits)) (*FakeHealthNode, *Server) {
+func NewFakeHealthNodeWithLimits(t *testing.T, limit func(*host.Limits)) (*FakeHealthNode, *Server) {
 	w := fakecluster.New(t)
-	m := &FakeHealthNode{SeatTrackingNode: &SeatTrackingNode{Node: w.N1}, H: session.Health{Standing: session.Serving}}
+	m := &FakeHealthNode{SeatTrackingNode: &SeatTrackingNode{Node: w.N1}, H: host.Health{Standing: host.Serving}}
 	return m, StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Cluster, c.Health = m.SeatTrackingNode, m.health
 		limit(&c.Limits)
 	})
 }
 
-func (n *FakeHealthNode) health() session.Health {
+func (n *FakeHealthNode) health() host.Health {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
 	return n.H
 }
 
 // SetHealth sets the node's health and wakes all seats.
-func (n *FakeHealthNode) SetHealth(s session.Standing, since time.Duration) {
-	n.setHealth(session.Health{Standing: s, For: since})
+func (n *FakeHealthNode) SetHealth(s host.Standing, since time.Duration) {
+	n.setHealth(host.Health{Standing: s, For: since})
 }
 
 // StallDisk makes the node wait for its disk until SetHealth is called.
 func (n *FakeHealthNode) StallDisk(since time.Duration) {
-	n.setHealth(session.Health{Standing: session.Waiting, For: since, DiskStalled: true})
+	n.setHealth(host.Health{Standing: host.Waiting, For: since, DiskStalled: true})
 }
 
-func (n *FakeHealthNode) setHealth(h session.Health) {
+func (n *FakeHealthNode) setHealth(h host.Health) {
 	n.Mu.Lock()
 	n.H = h
 	n.Mu.Unlock()
@@ -64,7 +64,7 @@ func (n *FakeHealthNode) setHealth(h session.Health) {
 // each is shown as unsent.
 func (n *FakeHealthNode) PartitionAndSendInput(p *User, lines ...string) {
 	n.Seat().ForceDetach(nil)
-	n.SetHealth(session.ReadOnly, 12*time.Second)
+	n.SetHealth(host.ReadOnly, 12*time.Second)
 	p.WaitForText("Read-only.")
 	for i, text := range lines {
 		p.Type(text + "\r")
@@ -74,7 +74,7 @@ func (n *FakeHealthNode) PartitionAndSendInput(p *User, lines ...string) {
 
 // HealPartition reconnects the node and gives the user a new session.
 func (n *FakeHealthNode) HealPartition(p *User) {
-	n.SetHealth(session.Serving, 0)
+	n.SetHealth(host.Serving, 0)
 	p.WaitForText("has a majority again")
 	n.Seat().Reattach()
 }
@@ -86,7 +86,7 @@ type SeatTrackingNode struct {
 }
 
 // Open opens a seat and records it.
-func (n *SeatTrackingNode) Open(who id.Identity, key id.Fingerprint, wake func()) session.Seat {
+func (n *SeatTrackingNode) Open(who id.Identity, key id.Fingerprint, wake func()) host.Seat {
 	s := n.Node.Open(who, key, wake).(*fakecluster.Seat)
 	n.Cluster.Mu.Lock()
 	n.last = s

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/bot"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/testkey"
@@ -58,7 +58,7 @@ func StartServerOnListener(t testing.TB, ln net.Listener, node *fakecluster.Node
 	if node == node.Cluster.N2 {
 		name = "n2"
 	}
-	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: session.Config{
+	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: host.Config{
 		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime,
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}

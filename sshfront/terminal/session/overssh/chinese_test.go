@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 )
@@ -96,13 +96,13 @@ func TestTypicalChineseSessionShowsNoEnglish(t *testing.T) {
 		p.WaitForText("不能放在昵称的开头")
 		p.WaitForText("搜索 []：")
 		p.Type("\x07")
-		m.SetHealth(session.Waiting, 4*time.Second)
+		m.SetHealth(host.Waiting, 4*time.Second)
 		p.WaitForText("n1：连不上多数节点已有 ")
 		p.Type("还在吗\r")
 		p.WaitForText("1 条未发出")
-		m.SetHealth(session.Serving, 0)
+		m.SetHealth(host.Serving, 0)
 		p.WaitForText("小红  还在吗")
-		m.SetHealth(session.Lost, time.Hour)
+		m.SetHealth(host.Lost, time.Hour)
 		p.WaitExit()
 		checkNoEnglish(t, p.WaitForText("n1 失联太久"))
 	})

@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -22,7 +22,7 @@ import (
 func TestLinesAreQueuedUntilQuorumReturns(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	alice.WaitForText("--  n1 cannot reach a majority. What you type waits here,")
 	alice.WaitForText(" n1: no majority for 4 s")
 	alice.Type("did it finish\r")
@@ -37,7 +37,7 @@ func TestLinesAreQueuedUntilQuorumReturns(t *testing.T) {
 	if said := m.Cluster.LobbyTexts(); said != "" {
 		t.Fatalf("said %q while cut off", said)
 	}
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	alice.WaitForText("--  n1 has a majority again after ")
 	alice.WaitForText("alice  did it finish")
 	alice.WaitForText("#ops alice> ")
@@ -47,10 +47,10 @@ func TestLinesAreQueuedUntilQuorumReturns(t *testing.T) {
 func TestShortElectionIsNotShown(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 0)
+	m.SetHealth(host.Waiting, 0)
 	alice.Type("hello\r")
 	alice.WaitForText("alice  hello")
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	alice.Type("again\r")
 	alice.WaitForText("alice  again")
 	alice.AssertNotShown("majority")
@@ -59,9 +59,9 @@ func TestShortElectionIsNotShown(t *testing.T) {
 func TestReadOnlyNoticeListsOtherNodes(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	alice.WaitForText("cannot reach a majority")
-	m.SetHealth(session.ReadOnly, 0)
+	m.SetHealth(host.ReadOnly, 0)
 	alice.WaitForText("Read-only. alice stays yours for at least 10 min. If another")
 	alice.WaitForText("    ssh -p 2202 alice@127.0.0.1")
 	alice.WaitForText(" read-only: n1 has no majority for ")
@@ -79,11 +79,11 @@ func TestReadOnlyNoticeListsOtherNodes(t *testing.T) {
 // An unanswered nickname claim may still be granted, so it must not be reported as refused.
 func TestUnansweredClaimIsNotReportedAsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *session.Limits) { l.Commit = time.Minute })
+		m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *host.Limits) { l.Commit = time.Minute })
 		h.Cluster.PauseCommits()
 		bob := h.LogIn("bob")
 		fakecluster.WaitUntil(t, "asked", func() bool { return h.Cluster.PendingProposals() > 0 })
-		m.SetHealth(session.Waiting, 4*time.Second)
+		m.SetHealth(host.Waiting, 4*time.Second)
 		bob.WaitForText("n1 has no answer from the other nodes, so nobody knows yet whether you are bob")
 		bob.WaitForText("    ssh -p 2202 bob@127.0.0.1")
 		if got := bob.WaitExit(); got != 4 {
@@ -145,14 +145,14 @@ func TestTypingIsNotAppendedToHeldLine(t *testing.T) {
 			{time.Hour, "three\r", "three"}, {time.Hour, "\x1b[200~three\x1b[201~\r", "three"}, {time.Nanosecond, "three\r", "three"},
 			{time.Hour, "\x05 and three\r", "one and three"}, {time.Hour, "\x03three\r", "three"}, {time.Hour, "\rthree\r", "one|three"},
 		} {
-			m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *session.Limits) { l.Glance = c.glance })
+			m, h := fronttest.NewFakeHealthNodeWithLimits(t, func(l *host.Limits) { l.Glance = c.glance })
 			alice := h.LogInToLobby("alice")
 			m.Seat().ForceDetach(nil)
-			m.SetHealth(session.ReadOnly, 12*time.Second)
+			m.SetHealth(host.ReadOnly, 12*time.Second)
 			alice.WaitForText("Read-only.")
 			alice.Type("one\rtwo\r")
 			alice.WaitForText(" 2 unsent | ")
-			m.SetHealth(session.Serving, 0)
+			m.SetHealth(host.Serving, 0)
 			m.Seat().Reattach()
 			alice.WaitForText("#lobby alice> one")
 			time.Sleep(time.Millisecond) // The short glance ends.
@@ -168,13 +168,13 @@ func TestTypingIsNotAppendedToHeldLine(t *testing.T) {
 func TestUpKeyEditsQueuedLine(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	alice.WaitForText("cannot reach a majority")
 	alice.Type("one\rtwo\r")
 	alice.WaitForText(" 2 unsent | ")
 	alice.Type("\x1b[A and a half\r")
 	alice.WaitForText(" unsent  two and a half")
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	alice.WaitForText("alice  two and a half")
 	if said := m.Cluster.LobbyTexts(); said != "one|two and a half" {
 		t.Errorf("said %q", said)
@@ -184,7 +184,7 @@ func TestUpKeyEditsQueuedLine(t *testing.T) {
 func TestLineStaysInPromptWhenQueueIsFull(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	alice.WaitForText("cannot reach a majority")
 	var want []string
 	for i := range 20 {
@@ -195,7 +195,7 @@ func TestLineStaysInPromptWhenQueueIsFull(t *testing.T) {
 	alice.Type("one more\r")
 	alice.Type("!")
 	alice.WaitForText("#lobby alice> one more")
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	alice.WaitForText("alice  19")
 	if said := m.Cluster.LobbyTexts(); said != strings.Join(want, "|") {
 		t.Errorf("said %q", said)
@@ -205,11 +205,11 @@ func TestLineStaysInPromptWhenQueueIsFull(t *testing.T) {
 func TestLongPartitionEndsSession(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.ReadOnly, 12*time.Second)
+	m.SetHealth(host.ReadOnly, 12*time.Second)
 	alice.WaitForText("Read-only.")
 	alice.Type("one\r")
 	alice.WaitForText(" 1 unsent | ")
-	m.SetHealth(session.Lost, 0)
+	m.SetHealth(host.Lost, 0)
 	alice.WaitForText("--  n1 has been cut off for so long that alice may have")
 	alice.WaitForText("    ssh -p 2202 alice@127.0.0.1")
 	alice.WaitForText("Not sent: one")
@@ -222,7 +222,7 @@ func TestRemovedNodeNotifiesItsUsers(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
 	m.Mu.Lock()
-	m.H = session.Health{Standing: session.Lost, Removed: true}
+	m.H = host.Health{Standing: host.Lost, Removed: true}
 	m.Mu.Unlock()
 	m.Seat().Wake()
 	alice.WaitForText("--  n1 was removed from the cluster. alice stays yours for at least")
@@ -393,7 +393,7 @@ func TestNicknameCaseChangeReachesAllTerminals(t *testing.T) {
 func TestCommandsWorkWhileTheQueueIsFull(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
-	m.SetHealth(session.Waiting, 4*time.Second)
+	m.SetHealth(host.Waiting, 4*time.Second)
 	alice.WaitForText("cannot reach a majority")
 	for i := range 20 + 1 {
 		alice.Type("line " + strconv.Itoa(i) + "\r")
@@ -415,7 +415,7 @@ func TestUnsentLineIsRestoredWhenNodeIsHealthyAgain(t *testing.T) {
 		m, h := fronttest.NewFakeHealthNode(t)
 		alice := h.LogInToLobby("alice")
 		m.Seat().ForceDetach(nil)
-		m.SetHealth(session.ReadOnly, 12*time.Second)
+		m.SetHealth(host.ReadOnly, 12*time.Second)
 		alice.WaitForText("Read-only.")
 		alice.Type("one\r")
 		alice.WaitForText(" 1 unsent | ")
@@ -424,7 +424,7 @@ func TestUnsentLineIsRestoredWhenNodeIsHealthyAgain(t *testing.T) {
 		if said := m.Cluster.LobbyTexts(); said != "" {
 			t.Fatalf("%q went out by itself", said)
 		}
-		m.SetHealth(session.Serving, 0)
+		m.SetHealth(host.Serving, 0)
 		alice.WaitForText("#lobby alice> one")
 		alice.Type("\r")
 		alice.WaitForText("alice  one")
@@ -456,7 +456,7 @@ func TestNoticesNameStalledDisk(t *testing.T) {
 	alice.WaitForText("--  The disk of n1 is stalled. What you type waits here,")
 	alice.Type("did it finish\r")
 	alice.WaitForText(" 1 unsent | n1 has waited for its disk for ")
-	m.SetHealth(session.Serving, 0)
+	m.SetHealth(host.Serving, 0)
 	alice.WaitForText("--  The disk of n1 works again after ")
 	alice.WaitForText("alice  did it finish")
 }

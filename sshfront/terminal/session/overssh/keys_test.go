@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/sshfront"
-	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -248,10 +248,10 @@ type delayedWatchNode struct {
 	begin chan struct{}
 }
 
-func (n *delayedWatchNode) Feed() session.Feed { return delayedWatchFeed{n.Node.Feed(), n} }
+func (n *delayedWatchNode) Feed() host.Feed { return delayedWatchFeed{n.Node.Feed(), n} }
 
 type delayedWatchFeed struct {
-	session.Feed
+	host.Feed
 	node *delayedWatchNode
 }
 

@@ -1,0 +1,18 @@
+package session
+
+import (
+	"moniker/sshfront/chat/host"
+	"moniker/sshfront/terminal/screen"
+)
+
+// Host holds the state that all sessions of a node share. Its methods are safe for concurrent use.
+type Host struct {
+	*host.Host
+	screens *screen.Shared
+}
+
+// NewHost returns a new Host. c must be valid.
+func NewHost(c host.Config) *Host {
+	h := host.New(c)
+	return &Host{h, screen.NewShared(h.Now, h.Limits.Stall, h.Limits.Gather)}
+}
