@@ -10,8 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cluster"
-	"moniker/fsm/id"
+	"moniker/cmd/moniker/node/frontadapter"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
 	"moniker/test/sim"
@@ -56,11 +55,12 @@ func startNodes(r *run, server *ntfy) *nodes {
 func (ns *nodes) startFront(n *sim.Node) {
 	key, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
 	ns.must(err)
-	process := adapter{n.Node}
+	process := n.Node
 	front, err := sshfront.New(sshfront.Config{
 		HostKeys: func() []ssh.Signer { return []ssh.Signer{key} },
 		Config: host.Config{
-			NodeName: n.Name, Cluster: process, Archive: n.Archive(), Now: n.Clock.Now, Health: process.health,
+			NodeName: n.Name, Cluster: frontadapter.Cluster(process), Archive: n.Archive(), Now: n.Clock.Now,
+			Health:  func() host.Health { return frontadapter.Health(process) },
 			PushURL: "http://ntfy.invalid", PushTransport: link{ns.server, func() leader { return inCurrentTerm(n) }},
 		},
 	})
@@ -162,20 +162,4 @@ func (ns *nodes) heal() {
 		}
 	}
 	ns.wait(stepDown) // the returning nodes may cause an election
-}
-
-// adapter implements host.Cluster for a front end without connections.
-type adapter struct{ *cluster.Node }
-
-func (adapter) Open(id.Identity, id.Fingerprint, func()) host.Seat { panic("no client connects") }
-
-func (a adapter) Feed() host.Feed { return a.Node.Feed() }
-
-func (a adapter) health() host.Health {
-	standings := [...]host.Standing{
-		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
-		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
-	}
-	h := a.Health()
-	return host.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Leader: h.Leader}
 }

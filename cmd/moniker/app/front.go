@@ -1,9 +1,6 @@
 package app
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -13,11 +10,11 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/cmd/moniker/node/frontadapter"
 	"moniker/cmd/moniker/node/monitor"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
@@ -34,9 +31,9 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		OpenFiles: resources.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: host.Config{
-			NodeName: p.record.Name, Cluster: clusterAdapter{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
+			NodeName: p.record.Name, Cluster: frontadapter.Cluster(n), Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport,
-			Health: func() host.Health { return toSessionHealth(n.Health()) },
+			Health: func() host.Health { return frontadapter.Health(n) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
 	})
@@ -69,61 +66,4 @@ func sshCommandsForOtherNodes(n admin.Node, self datadir.Record, name, user stri
 		}
 	})
 	return commands
-}
-
-// The types below adapt a cluster.Node to the interfaces of sshfront, which must not import
-// cluster.
-
-func toSessionHealth(h cluster.Health) host.Health {
-	standings := [...]host.Standing{
-		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
-		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
-	}
-	return host.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
-}
-
-type clusterAdapter struct{ *cluster.Node }
-
-func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func()) host.Seat {
-	return seatAdapter{c.Node.Open(identity, key, wake)}
-}
-
-func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
-	a, err := c.Node.Propose(ctx, command)
-	return a, toSessionError(err)
-}
-
-func (c clusterAdapter) Feed() host.Feed { return c.Node.Feed() }
-
-type seatAdapter struct{ *cluster.Seat }
-
-func (s seatAdapter) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
-	a, err := s.Seat.Take(ctx, n)
-	return a, toSessionError(err)
-}
-
-func (s seatAdapter) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
-	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toSessionError(err)) })
-}
-
-func (s seatAdapter) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
-	a, err := s.Seat.Leave(ctx, how)
-	return a, toSessionError(err)
-}
-
-func (s seatAdapter) Holds() host.Holding { return host.Holding(s.Seat.Holds()) }
-
-// toSessionError translates an error from package cluster into one of the errors that package session defines.
-func toSessionError(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, cluster.ErrDiskFull):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrDiskFull)
-	case errors.Is(err, cluster.ErrBusy):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrBusy)
-	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, err)
-	}
-	return fmt.Errorf("%w: %w", host.ErrUnknown, err)
 }

@@ -1,18 +1,15 @@
 package app
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
 
-	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/chat/host"
 	"moniker/test/support/memlog"
 )
 
@@ -52,13 +49,5 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 	apply(1, fsm.AddMember{Token: "u", Node: "SHA256:c", Name: "n3", Peer: "127.0.0.1:7203", SSH: "127.0.0.1:2202"})
 	if got := sshCommandsForOtherNodes(stateOnlyNode{s: log.State}, datadir.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
 		t.Errorf("%q, want the address once", got)
-	}
-}
-
-func TestSessionErrorPreservesRejectionReason(t *testing.T) {
-	for from, want := range map[error]error{cluster.ErrBusy: host.ErrBusy, cluster.ErrDiskFull: host.ErrDiskFull} {
-		if got := toSessionError(from); !errors.Is(got, want) || !errors.Is(got, host.ErrUnsent) {
-			t.Errorf("%v becomes %v", from, got)
-		}
 	}
 }

@@ -1,0 +1,74 @@
+// Package frontadapter connects the SSH front end to a node. It adapts a cluster.Node to the interfaces of
+// sshfront/chat/host, which must not import cluster.
+package frontadapter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/sshfront/chat/host"
+)
+
+// Health returns the health of a node, for host.Config.
+func Health(n *cluster.Node) host.Health {
+	h := n.Health()
+	standings := [...]host.Standing{
+		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
+		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
+	}
+	return host.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
+}
+
+// Cluster returns a node as a host.Cluster.
+func Cluster(n *cluster.Node) host.Cluster { return clusterAdapter{n} }
+
+type clusterAdapter struct{ *cluster.Node }
+
+func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func()) host.Seat {
+	return seatAdapter{c.Node.Open(identity, key, wake)}
+}
+
+func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
+	a, err := c.Node.Propose(ctx, command)
+	return a, toHostError(err)
+}
+
+func (c clusterAdapter) Feed() host.Feed { return c.Node.Feed() }
+
+type seatAdapter struct{ *cluster.Seat }
+
+func (s seatAdapter) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+	a, err := s.Seat.Take(ctx, n)
+	return a, toHostError(err)
+}
+
+func (s seatAdapter) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
+	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toHostError(err)) })
+}
+
+func (s seatAdapter) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
+	a, err := s.Seat.Leave(ctx, how)
+	return a, toHostError(err)
+}
+
+func (s seatAdapter) Holds() host.Holding { return host.Holding(s.Seat.Holds()) }
+
+// toHostError translates an error from package cluster into one of the errors that package host defines.
+func toHostError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, cluster.ErrDiskFull):
+		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrDiskFull)
+	case errors.Is(err, cluster.ErrBusy):
+		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrBusy)
+	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
+		return fmt.Errorf("%w: %w", host.ErrUnsent, err)
+	}
+	return fmt.Errorf("%w: %w", host.ErrUnknown, err)
+}
