@@ -11,6 +11,7 @@ import (
 
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
 )
 
 // The test collects the list of commands from the --help output. It therefore fails if a new command is added without
@@ -95,7 +96,7 @@ func readFile(t *testing.T, file string) string {
 func collectHelp(t *testing.T, command ...string) (listed []string, texts string) {
 	t.Helper()
 	var out strings.Builder
-	if exit := app.Main(t.Context(), append(slices.Clone(command), "--help"), app.Streams{Out: &out, Err: &out}); exit != cli.Done {
+	if exit := app.Main(t.Context(), append(slices.Clone(command), "--help"), cmdio.Streams{Out: &out, Err: &out}); exit != cli.Done {
 		t.Fatalf("%s --help: exit status %d\n%s", command, exit, &out)
 	}
 	texts = out.String()

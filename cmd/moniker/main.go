@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/resources"
 )
 
 func main() { os.Exit(run(context.Background())) }
@@ -17,6 +19,6 @@ func main() { os.Exit(run(context.Background())) }
 func run(ctx context.Context) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // stop catching signals after the first one, so that a second Ctrl-C ends the process at once
-	app.PaceCollector()
-	return app.Main(ctx, os.Args[1:], app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	resources.TuneGC()
+	return app.Main(ctx, os.Args[1:], cmdio.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/test/support/rig"
 )
 
@@ -107,6 +108,6 @@ func writePrivateKey(file, name string) error {
 
 // runClient is the main function of a child process that runs `moniker chat` or `moniker webhook`.
 func runClient(args []string) error {
-	exit := app.Main(context.Background(), args, app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	exit := app.Main(context.Background(), args, cmdio.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	return fmt.Errorf("moniker %s has ended with exit status %d", args[0], exit)
 }

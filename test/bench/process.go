@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/node/resources"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
@@ -193,7 +193,7 @@ func retry(f func() error) (err error) {
 
 // runChild is the main function of a child process.
 func runChild(role string, args []string) error {
-	app.PaceCollector() // use moniker's GC settings for every role, including the baselines
+	resources.TuneGC() // use moniker's GC settings for every role, including the baselines
 	switch role {
 	case "node":
 		return runNode(args[0])

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/fsm"
 	"moniker/fsm/setting"
 )
@@ -89,14 +90,14 @@ func startClusterFromState(g *processGroup, nodes int, state *stateBuilder) erro
 // runMoniker is the main function of a child process that runs `moniker serve`.
 func runMoniker(args []string) error {
 	go serveParent(commandHandlers{})
-	exit := app.Main(context.Background(), append([]string{"serve"}, args...), app.Streams{Out: io.Discard, Err: io.Discard})
+	exit := app.Main(context.Background(), append([]string{"serve"}, args...), cmdio.Streams{Out: io.Discard, Err: io.Discard})
 	return fmt.Errorf("moniker serve %s has ended with exit status %d", strings.Join(args, " "), exit)
 }
 
 // runCLI runs a moniker command in this process and returns its standard output.
 func runCLI(args ...string) ([]byte, error) {
 	var out, errs bytes.Buffer
-	if app.Main(context.Background(), args, app.Streams{In: new(bytes.Buffer), Out: &out, Err: &errs}) != 0 {
+	if app.Main(context.Background(), args, cmdio.Streams{In: new(bytes.Buffer), Out: &out, Err: &errs}) != 0 {
 		return nil, fmt.Errorf("moniker %s: %s", strings.Join(args, " "), errs.String())
 	}
 	return out.Bytes(), nil

@@ -19,6 +19,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/fsm"
+	"moniker/sshfront"
 	"moniker/test/chaos/autopsy"
 )
 
@@ -149,7 +150,7 @@ func runAdminOnState(t *testing.T, state *fsm.State, command string) []byte {
 		Self: "n1", Age: func() time.Duration { return 0 }, Feed: struct{ admin.Feed }{}, Backup: func(io.Writer) error { return nil },
 	})
 	var out, errs bytes.Buffer
-	exit := commands.RunLocal(context.Background(), admin.Request{
+	exit := commands.RunLocal(context.Background(), sshfront.AdminRequest{
 		Args: append(strings.Fields(command), "-o", "json"), Stdout: &out, Stderr: &errs,
 	}, nil)
 	if exit != 0 {

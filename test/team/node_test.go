@@ -126,7 +126,7 @@ func (n *node) run(c call) (exit int, output string) {
 	if c.yes {
 		c.line += " --yes"
 	}
-	request := admin.Request{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.file.text()), Stdout: &out, Stderr: &out, Key: c.key}
+	request := sshfront.AdminRequest{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.file.text()), Stdout: &out, Stderr: &out, Key: c.key}
 	if c.answer != "" {
 		request.Ask = func(ctx context.Context, question string) (string, error) {
 			fmt.Fprintln(&out, question, answered+c.answer)

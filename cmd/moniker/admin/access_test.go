@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/sshfront/text/nick"
 	"moniker/test/support/long"
 	"moniker/test/support/memlog"
@@ -92,7 +93,7 @@ func (m *accessModel) maybeInjectFailure(t *rapid.T) bool {
 }
 
 func (m *accessModel) runAdmin(t *rapid.T, line, input string) callResult {
-	got := m.runRequest(Request{Args: strings.Fields(line), Stdin: strings.NewReader(input)})
+	got := m.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Stdin: strings.NewReader(input)})
 	m.failsFrom, m.refusedKind = 0, 0
 	t.Logf("admin %s\n%sexit %d\n%s%s", line, input, got.exit, got.out, got.err)
 	return got

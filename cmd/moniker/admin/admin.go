@@ -130,9 +130,6 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Request is one invocation of an admin command. Without a terminal its Width is 0, and output is not truncated.
-type Request = sshfront.AdminRequest
-
 // Commands runs admin commands on a node. It is safe for concurrent use.
 type Commands struct {
 	node    Node
@@ -162,26 +159,26 @@ func New(node Node, clusterAPI Cluster, config Config) *Commands {
 }
 
 // Run runs an admin command and returns its exit status. The caller, r.Who, must be an operator.
-func (c *Commands) Run(ctx context.Context, r Request) (exit int) {
-	return cli.Print(r.Stderr, (&call{Request: r, Commands: c}).run(ctx))
+func (c *Commands) Run(ctx context.Context, r sshfront.AdminRequest) (exit int) {
+	return cli.Print(r.Stderr, (&call{AdminRequest: r, Commands: c}).run(ctx))
 }
 
 // RunLocal runs an admin command that came through the local socket, which only the node's OS user can open. If the
 // node shuts down during `admin watch`, RunLocal first invokes the stopping callback, and then reports the shutdown
 // on Stderr.
-func (c *Commands) RunLocal(ctx context.Context, r Request, stopping func(node string)) (exit int) {
-	return cli.Print(r.Stderr, (&call{Request: r, Commands: c, local: true, stopping: stopping}).run(ctx))
+func (c *Commands) RunLocal(ctx context.Context, r sshfront.AdminRequest, stopping func(node string)) (exit int) {
+	return cli.Print(r.Stderr, (&call{AdminRequest: r, Commands: c, local: true, stopping: stopping}).run(ctx))
 }
 
 // Help prints the help text that r asks for and returns the exit status. It does not need a running node.
-func Help(ctx context.Context, r Request) int {
-	c := &call{Request: r, localHelp: true}
+func Help(ctx context.Context, r sshfront.AdminRequest) int {
+	c := &call{AdminRequest: r, localHelp: true}
 	return cli.Print(r.Stderr, c.run(ctx))
 }
 
 // call holds the request, global flags and audit entry of one admin command invocation.
 type call struct {
-	Request
+	sshfront.AdminRequest
 	*Commands
 	local     bool
 	localHelp bool              // the help text includes --dir, which only the local client supports

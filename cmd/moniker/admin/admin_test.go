@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/transport"
 )
 
@@ -68,18 +69,18 @@ func TestRemoteCallerMustBeOperator(t *testing.T) {
 	f := newEmptyCluster(t)
 	const refused = "moniker: only operators may use admin.\n  An operator can add your key: moniker admin operator add " + string(alice) + "\n"
 	for _, line := range [][]string{{"status"}, {"nick", "list"}, {"nick", "list", "--stale"}, {"token", "create"}, {"node", "remove", "n2"}} {
-		expectExactOutput(t, f.runRequest(Request{Args: line, Who: alice}), 1, "", refused)
+		expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: line, Who: alice}), 1, "", refused)
 	}
 	var errs strings.Builder
-	if exit := f.commands().Run(t.Context(), Request{Args: []string{"status"}, Stderr: &errs}); exit != 1 ||
+	if exit := f.commands().Run(t.Context(), sshfront.AdminRequest{Args: []string{"status"}, Stderr: &errs}); exit != 1 ||
 		!strings.HasPrefix(errs.String(), "moniker: only operators may use admin.\n") {
 		t.Errorf("a guest got exit status %d\n%s", exit, errs.String())
 	}
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
-	if got := f.runRequest(Request{Args: []string{"status"}, Who: alice}); got.exit != 0 {
+	if got := f.runRequest(sshfront.AdminRequest{Args: []string{"status"}, Who: alice}); got.exit != 0 {
 		t.Errorf("an operator got %+v", got)
 	}
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
 	if row, _ := f.State.Settings().Row(setting.LimitNames); row.By != alice {
 		t.Errorf("the row is %+v", row)
 	}
@@ -91,7 +92,7 @@ func TestEveryCommandNeedsAnOperator(t *testing.T) {
 	f := newAuditedCluster(t)
 	forEachCommand(t, func(words []string) {
 		index := f.Index
-		got := f.runRequest(Request{Args: words, Who: mallory})
+		got := f.runRequest(sshfront.AdminRequest{Args: words, Who: mallory})
 		if got.exit != 1 || got.out != "" || !strings.Contains(got.err, "only operators may use admin") || f.Index != index {
 			t.Errorf("%q: %+v", words, got)
 		}

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront"
 )
 
 // fakeRepairer is a fake cluster that implements Repairer by editing the archive report of node n1. It stores no
@@ -79,7 +80,7 @@ func (r *fakeRepairer) runAndExpect(line string, stdin []byte, exit int, texts .
 	}
 	var out strings.Builder
 	got := dispatchRequest(r.t.Context(), New(r.fakeCluster, r.fakeCluster, config),
-		Request{Args: strings.Fields(line), Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &out})
+		sshfront.AdminRequest{Args: strings.Fields(line), Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &out})
 	for _, text := range texts {
 		if got != exit || !strings.Contains(out.String(), text) {
 			r.t.Errorf("%s: want %d and %q, got %d:\n%s", line, exit, text, got, &out)

@@ -16,6 +16,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
+	"moniker/sshfront"
 	"moniker/sshfront/chat/keycode"
 	"moniker/transport"
 )
@@ -57,9 +58,9 @@ func TestEveryMutatingCommandIsAudited(t *testing.T) {
 
 func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 	f := newAuditedCluster(t)
-	f.runRequest(Request{Args: strings.Fields("node promote n9"), Width: 80, UID: 1000, User: "carol"})
+	f.runRequest(sshfront.AdminRequest{Args: strings.Fields("node promote n9"), Width: 80, UID: 1000, User: "carol"})
 	f.advanceTime(time.Hour)
-	f.runRequest(Request{Args: strings.Fields("--json ban add mallory --reason spam --for 2h"), Who: alice, Address: "192.0.2.7"})
+	f.runRequest(sshfront.AdminRequest{Args: strings.Fields("--json ban add mallory --reason spam --for 2h"), Who: alice, Address: "192.0.2.7"})
 	expectExactOutput(t, f.run(0, "audit"), 0, ""+
 		"TIME (UTC)  BY     FROM       NODE  RESULT  COMMAND                                 ERROR                 KEY\n"+
 		"10:52:08    carol  socket     n1    failed  node promote n9                         there is no node n9.  uid:1000\n"+
@@ -107,7 +108,7 @@ func (f *fakeCluster) commandsWithLog(node Node) (*Commands, *bytes.Buffer) {
 func TestMutatingCommandsAreLogged(t *testing.T) {
 	f := newAuditedCluster(t)
 	commands, log := f.commandsWithLog(f)
-	for _, r := range []Request{
+	for _, r := range []sshfront.AdminRequest{
 		{Args: []string{"motd", "set", "hello all"}, Who: alice, Address: "192.0.2.7"}, {Args: []string{"nick", "list"}},
 		{Args: []string{"node", "promote", "n9"}, UID: 1000, User: "carol"}, {Args: []string{"node", "promote"}},
 	} {
@@ -140,7 +141,7 @@ func TestAuditEntryHasNoResultIfNodeCrashes(t *testing.T) {
 		f := newAuditedCluster(t)
 		commands, _ := f.commandsWithLog(&crashingNode{f, left})
 		var errs bytes.Buffer
-		exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"motd", "set", "hello"}, Stderr: &errs})
+		exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"motd", "set", "hello"}, Stderr: &errs})
 		if got := f.State.Settings().Motd().Text; got != motd || exit != []int{3, 4, 0}[left] {
 			t.Errorf("after %d proposals: exit status %d, the message is %q\n%s", left, exit, got, errs.String())
 		}
@@ -180,7 +181,7 @@ func TestSecretsAreRedactedFromAuditAndLog(t *testing.T) {
 	commands, log := f.commandsWithLog(f)
 	try := func(args ...string) string {
 		var out bytes.Buffer
-		dispatchRequest(t.Context(), commands, Request{Args: args, Stdout: &out, Stderr: &out})
+		dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: args, Stdout: &out, Stderr: &out})
 		return out.String()
 	}
 	token, err := transport.ParseJoinToken(strings.SplitN(try("token", "create"), "\n", 2)[0])
@@ -237,7 +238,7 @@ func TestAuditSanitizesAndTruncatesCommands(t *testing.T) {
 		{[]string{"motd", "set", long}, "motd set '" + strings.Repeat("ü", 493) + "..."},
 		{append(strings.Fields(strings.Repeat("-o json ", 5000)), "motd", "clear"), "motd clear"},
 	} {
-		got := f.runRequest(Request{Args: c.args})
+		got := f.runRequest(sshfront.AdminRequest{Args: c.args})
 		entries := f.State.Acts().Acts()
 		if got.exit != 0 || len(entries) == 0 || entries[len(entries)-1].Command != c.want || len(c.want) > audit.MaxCommand {
 			t.Errorf("%.50q: exit status %d, recorded as\n%+v, want\n%s", c.args, got.exit, entries[len(entries)-1:], c.want)

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 const secretNote = "Keep this backup secret: it has the SSH host key and all private messages.\n"
@@ -80,7 +81,7 @@ func (brokenPipeWriter) Write([]byte) (int, error) { return 0, errors.New("broke
 func TestBackupFailsOnWriteError(t *testing.T) {
 	f := newEmptyCluster(t)
 	var errs strings.Builder
-	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: brokenPipeWriter{}, Stderr: &errs}, nil)
+	exit := f.commands().RunLocal(t.Context(), sshfront.AdminRequest{Args: []string{"backup"}, Stdout: brokenPipeWriter{}, Stderr: &errs}, nil)
 	if want := secretNote + "moniker: the backup is incomplete: broken pipe.\n  " + discardBackupHint + " Then try again.\n"; exit != cli.Failed ||
 		errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
@@ -92,7 +93,7 @@ func TestUnreadableBackupFailsLocallyAndOverSSH(t *testing.T) {
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	config := f.config()
 	config.Backup = func(io.Writer) error { return backup.ErrUnreadable }
-	for _, r := range []Request{{Args: []string{"backup"}}, {Args: []string{"backup", "--stale"}}, {Args: []string{"backup"}, Who: alice}} {
+	for _, r := range []sshfront.AdminRequest{{Args: []string{"backup"}}, {Args: []string{"backup", "--stale"}}, {Args: []string{"backup"}, Who: alice}} {
 		var errs strings.Builder
 		r.Stdout, r.Stderr = io.Discard, &errs
 		if exit := dispatchRequest(t.Context(), New(f, f, config), r); exit != cli.Failed || !strings.Contains(errs.String(), "keep the earlier backups") {
@@ -132,7 +133,7 @@ func TestBackupWithFileArgumentPrintsUsageHint(t *testing.T) {
 func TestBackupDestinationFlagIsRefusedOverSSH(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
 		"moniker: a node opens no files, so --to does not work over SSH.\n"+
 			"  Write it to a new private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
 }
@@ -153,7 +154,7 @@ func TestBackupSucceedsOnlyIfClientConfirmsSave(t *testing.T) {
 		var results []bool
 		config := f.config()
 		config.BackupEnded = func(good bool) { results = append(results, good) }
-		r := Request{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.answer), Stdout: io.Discard, Stderr: io.Discard}
+		r := sshfront.AdminRequest{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.answer), Stdout: io.Discard, Stderr: io.Discard}
 		if exit := dispatchRequest(t.Context(), New(f, f, config), r); exit != c.exit || !slices.Equal(results, c.results) {
 			t.Errorf("%s with %q: exit status %d, results %v", c.line, c.answer, exit, results)
 		}

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 )
@@ -25,7 +26,7 @@ func TestBanAppliesToWholeCluster(t *testing.T) {
 	}
 	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This ban is permanent.\n")
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
-	expectExactOutput(t, f.runRequest(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0,
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0,
 		"192.0.2.0/24 is banned for 1 min 30 s.\n", "")
 	f.advanceTime(30 * time.Second)
 	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})

@@ -15,6 +15,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 // fakeResolver maps a name to its addresses, which blanks separate. A name with the value "silent" gets no answer.
@@ -51,7 +52,7 @@ func (f *fakeCluster) runCard(r Resolver, args ...string) callResult {
 	config := f.config()
 	config.Resolver = r
 	var out, errs strings.Builder
-	exit := New(f, f, config).RunLocal(f.t.Context(), Request{Args: append([]string{"card"}, args...), Stdout: &out, Stderr: &errs, Width: 20}, nil)
+	exit := New(f, f, config).RunLocal(f.t.Context(), sshfront.AdminRequest{Args: append([]string{"card"}, args...), Stdout: &out, Stderr: &errs, Width: 20}, nil)
 	return callResult{exit, out.String(), errs.String()}
 }
 

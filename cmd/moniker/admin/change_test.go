@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 // nickWithKey returns a nickname with the given display form, and with key as its canonical form and skeletons.
@@ -24,12 +25,12 @@ func TestKickedUserRetainsNickForGracePeriod(t *testing.T) {
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "session kick n2-4fc1"), 0, "Session n2-4fc1 ended. alice has another session on n1.\n", "")
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"session", "kick", "n1-2f2"}}), 0,
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"session", "kick", "n1-2f2"}}), 0,
 		"Session n1-2f2 ended. The nickname alice is kept for its owner for 10 min.\n", "")
 	expectExactOutput(t, f.run(80, "session kick n1-2f2"), 1, "", "moniker: there is no session n1-2f2.\n  To list all sessions: moniker admin session list\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 3}, Identity: alice, Nick: testNick("alice")})
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"session", "kick", "n1-2f3", "--json"}, Who: mallory}), 0,
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"session", "kick", "n1-2f3", "--json"}, Who: mallory}), 0,
 		`{"id":"n1-2f3","nick":"alice","state":"grace","expires_in_ms":600000}`+"\n", "")
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.LeaseGrace})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 4}, Identity: alice, Nick: testNick("alice")})
@@ -148,7 +149,7 @@ func TestMotdCanBeSetShownAndCleared(t *testing.T) {
 	f.restartNode1()
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
 	expectExactOutput(t, f.run(80, "motd show"), 0, "SINCE (UTC)  BY  TEXT\n", "")
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"motd", "set", "disks are changed\x1b[m", "at noon"}, Who: mallory}), 0, "", "")
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"motd", "set", "disks are changed\x1b[m", "at noon"}, Who: mallory}), 0, "", "")
 	expectExactOutput(t, f.run(80, "motd show"), 0, "SINCE (UTC)  BY               TEXT\n10:52:08     SHA256:wKSXdhsX  disks are changed at noon\n", "")
 	expectExactOutput(t, f.run(80, "motd show --json"), 0,
 		`{"text":"disks are changed at noon","by":"`+string(mallory)+`","by_nick":"mallory","since":"2026-01-06T10:52:08Z"}`+"\n", "")

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"moniker/sshfront"
 )
 
 func TestCompletionWorksWithoutNode(t *testing.T) {
@@ -54,7 +56,7 @@ func TestArgumentCompletionUsesListCommands(t *testing.T) {
 	}
 	for _, line := range []string{"node remove", "nick show", "room show", "session kick", "setting set", "token revoke"} {
 		list, _ := Known(strings.Fields(line))
-		if got := f.runRequest(Request{Args: list.Args}); got.exit != 0 || got.out != "[]\n" && !strings.Contains(got.out, `"`+list.Field+`":"`) {
+		if got := f.runRequest(sshfront.AdminRequest{Args: list.Args}); got.exit != 0 || got.out != "[]\n" && !strings.Contains(got.out, `"`+list.Field+`":"`) {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}

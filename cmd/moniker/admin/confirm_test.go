@@ -21,7 +21,7 @@ const declinedMessage = "moniker: nothing was changed.\n"
 // runWithPrompt runs a command as if at a terminal and calls answer to reply to its prompt. It returns the result and
 // the text of the prompt.
 func (f *fakeCluster) runWithPrompt(line string, answer func(context.Context) (string, error)) (r callResult, question string) {
-	r = f.runRequest(Request{Args: strings.Fields(line), Ask: func(ctx context.Context, q string) (string, error) {
+	r = f.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Ask: func(ctx context.Context, q string) (string, error) {
 		question = q
 		return answer(ctx)
 	}})
@@ -133,7 +133,7 @@ func TestPreconditionsAreRecheckedAfterConfirmation(t *testing.T) {
 	} {
 		f := newHealthyCluster(t)
 		f.mustApply(inc1, fsm.AddOperator{Identity: alice})
-		r := f.runRequest(Request{Args: []string{"node", "remove", "n2"}, Who: alice, Ask: func(context.Context, string) (string, error) {
+		r := f.runRequest(sshfront.AdminRequest{Args: []string{"node", "remove", "n2"}, Who: alice, Ask: func(context.Context, string) (string, error) {
 			meanwhile(f)
 			return "y", nil
 		}})
@@ -153,7 +153,7 @@ func TestShutdownInterruptsPromptAndStdinRead(t *testing.T) {
 		return "", ctx.Err()
 	})
 	expectExactOutput(t, r, 3, "", stopping)
-	expectExactOutput(t, f.runRequest(Request{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
 }
 
 func TestUnansweredPromptTimesOut(t *testing.T) {

@@ -10,13 +10,14 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront"
 )
 
 func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newAuditedClusterAtLevel(t, fsm.Newest-1)
 		f.mustApply(inc3, fsm.SetSetting{Name: setting.Allowlist}) // the raise would otherwise store this value
-		all, one := f.startWatch(f.commands(), Request{}, ""), f.startWatch(f.commands(), Request{}, "alice")
+		all, one := f.startWatch(f.commands(), sshfront.AdminRequest{}, ""), f.startWatch(f.commands(), sshfront.AdminRequest{}, "alice")
 		f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest, By: alice})
 		f.mustApply(inc3, fsm.AssignKey{Who: alice, Key: "SHA256:phone"})
 		f.mustApply(inc3, fsm.RevokeKey{Who: alice, Key: "SHA256:phone"})
@@ -42,7 +43,7 @@ func TestWatchShowsEveryEventKindNotExplicitlyExcluded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		for _, kind := range turn.Kinds() {
-			w := f.startWatch(f.commands(), Request{}, "-o json")
+			w := f.startWatch(f.commands(), sshfront.AdminRequest{}, "-o json")
 			f.events.publish([]turn.Event{{Kind: kind, Why: turn.Kicked, By: alice}})
 			synctest.Wait()
 			out := w.stop().out

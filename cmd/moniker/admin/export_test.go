@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 // testUser is a user who is connected to a fake cluster.
@@ -156,7 +157,7 @@ func TestExportReportsArchiveFailure(t *testing.T) {
 	u[0].post("#ops", "two")
 	var errs bytes.Buffer
 	exit := dispatchRequest(t.Context(), f.commands(),
-		Request{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
+		sshfront.AdminRequest{Args: []string{"room", "export", "ops"}, Stdout: archiveBreakingWriter{io.Discard, f}, Stderr: &errs})
 	if exit != 1 || !strings.Contains(errs.String(), "the export is incomplete: it ended after 1 message") {
 		t.Errorf("exit %d: %s", exit, &errs)
 	}

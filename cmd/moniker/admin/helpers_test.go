@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/test/support/memlog"
 )
 
@@ -238,10 +239,10 @@ type callResult struct {
 
 func (f *fakeCluster) run(width int, line string) callResult {
 	f.t.Helper()
-	return f.runRequest(Request{Args: strings.Fields(line), Width: width})
+	return f.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Width: width})
 }
 
-func (f *fakeCluster) runRequest(r Request) callResult {
+func (f *fakeCluster) runRequest(r sshfront.AdminRequest) callResult {
 	f.t.Helper()
 	var out, errs bytes.Buffer
 	r.Stdout, r.Stderr = &out, &errs
@@ -256,7 +257,7 @@ func (f *fakeCluster) runRequest(r Request) callResult {
 
 // dispatchRequest runs r and returns its exit status. A request without an identity runs as if it came through the
 // local socket.
-func dispatchRequest(ctx context.Context, c *Commands, r Request) int {
+func dispatchRequest(ctx context.Context, c *Commands, r sshfront.AdminRequest) int {
 	if r.Who == "" {
 		return c.RunLocal(ctx, r, nil)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront"
 	"moniker/sshfront/chat/pubkey"
 	"moniker/test/support/fake"
 )
@@ -22,7 +23,7 @@ func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
 			generateKey("laptop").line + " of Ren\xe9",
 			generateKey("phone").line,
 		}, "\n"+name)
-		r := f.runRequest(Request{Args: []string{command, "sync", "-"}, Stdin: strings.NewReader(file)})
+		r := f.runRequest(sshfront.AdminRequest{Args: []string{command, "sync", "-"}, Stdin: strings.NewReader(file)})
 		expectOutputContains(t, r, 0, "is skipped, because a certificate authority needs", "option from")
 		for key, want := range map[string]bool{"ca": false, "office": false, "laptop": true, "phone": true} {
 			if got := f.loginIdentity(key) != ""; got != want {
@@ -47,7 +48,7 @@ func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {
 	f := newAuditedCluster(t)
 	line := `cert-authority,principals="ann@example.org" ` + generateKey("ca").line
 	for _, command := range []string{"allow add -", "allow sync -", "operator add -"} {
-		f.expectNoChange(Request{Args: strings.Fields(command), Stdin: strings.NewReader(line)}, 2, "for the team file")
+		f.expectNoChange(sshfront.AdminRequest{Args: strings.Fields(command), Stdin: strings.NewReader(line)}, 2, "for the team file")
 	}
 	note := "ann@example.org by authority " + generateKey("ca").fingerprint
 	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+line)), 0, note)

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/test/support/rig"
 )
 
@@ -42,11 +43,13 @@ func (k testKey) certificate() *ssh.Certificate {
 	return cert
 }
 
-func (f *fakeCluster) runArgs(args ...string) callResult { return f.runRequest(Request{Args: args}) }
+func (f *fakeCluster) runArgs(args ...string) callResult {
+	return f.runRequest(sshfront.AdminRequest{Args: args})
+}
 
 // runWithStdin runs a command as alice over SSH, with the given lines on standard input.
 func (f *fakeCluster) runWithStdin(line string, input ...string) callResult {
-	return f.runRequest(Request{Args: strings.Fields(line), Stdin: strings.NewReader(strings.Join(input, "\n")), Who: alice})
+	return f.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Stdin: strings.NewReader(strings.Join(input, "\n")), Who: alice})
 }
 
 func (f *fakeCluster) allowlistNotes() (notes []string) {
@@ -123,7 +126,7 @@ func TestKeyCommandsAcceptEveryKeyFormat(t *testing.T) {
 			"key list", "bot add", "bot remove", "message delete", "nick reserve ann", "key remove mallory",
 		} {
 			args := append(strings.Fields(line), form)
-			expectOutputContains(t, f.runRequest(Request{Args: args, Stdin: strings.NewReader(k.line)}), 0)
+			expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: args, Stdin: strings.NewReader(k.line)}), 0)
 			if line == "allow add" {
 				expectOutputContains(t, f.run(0, "allow list"), 0, k.fingerprint)
 			}
@@ -168,14 +171,14 @@ func TestStdinIsNotReadUnlessRequested(t *testing.T) {
 	f := newAuditedCluster(t)
 	forEachCommand(t, func(words []string) {
 		in := strings.NewReader(newKey)
-		f.runRequest(Request{Args: words, Stdin: in})
+		f.runRequest(sshfront.AdminRequest{Args: words, Stdin: in})
 		if read := in.Len() == 0; read != slices.Contains(words, "-") {
 			t.Errorf("%q has read standard input: %v", words, read)
 		}
 	})
 	// A missing operand must not default to standard input over the local socket, where the client adds "-" when it
 	// forwards its input. Nor may it do so in an SSH call with a terminal, which has no standard input.
-	for _, r := range []Request{{}, {Who: alice, Width: 80}} {
+	for _, r := range []sshfront.AdminRequest{{}, {Who: alice, Width: 80}} {
 		r.Args, r.Stdin = []string{"motd", "set"}, iotest.ErrReader(io.ErrNoProgress)
 		expectOutputContains(t, newAuditedCluster(t).runRequest(r), 2, "TEXT is missing.", "motd set - < FILE")
 	}
@@ -186,7 +189,7 @@ func TestCommandPrintsNoticeWhileWaitingForStdin(t *testing.T) {
 		f := newAuditedCluster(t)
 		in, typed := io.Pipe()
 		time.AfterFunc(time.Minute, func() { typed.Close() })
-		expectOutputContains(t, f.runRequest(Request{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, stdinNotice, "standard input has no key.")
+		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, stdinNotice, "standard input has no key.")
 	})
 }
 
@@ -238,7 +241,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	expectOutputContains(t, f.runWithStdin("allow sync", a.line, b.line, c.line, d.line), 1, "the limit is 3")
 	expectOutputContains(t, f.runWithStdin("allow sync "+a.fingerprint), 2, "complete list")
 	cut := io.MultiReader(strings.NewReader(a.line+"\n"), iotest.ErrReader(io.ErrClosedPipe))
-	expectOutputContains(t, f.runRequest(Request{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
 	if f.Index != index {
 		t.Fatal("a dry run or a refused file has changed something")
 	}
@@ -312,13 +315,13 @@ func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
 	} {
 		expectOutputContains(t, f.runWithStdin(line), 2, "unexpected argument")
 	}
-	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
 	if f.State.Bans().AllowedLen() > 0 || f.State.Settings().Motd().Text != "" {
 		t.Errorf("the list has %q, and the message is %q", f.allowlistNotes(), f.State.Settings().Motd().Text)
 	}
-	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0,
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0,
 		"so TEXT is: Type /help")
-	expectOutputContains(t, f.runRequest(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
 	expectOutputContains(t, f.runWithStdin("motd set --- Welcome ---"), 2, "put -- before it")
 	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {
 		expectOutputContains(t, f.runWithStdin(line), 0)
@@ -330,7 +333,7 @@ func TestEmptyOperandOverSSHDoesNotReadStandardInput(t *testing.T) {
 	f, key := newAuditedCluster(t), generateKey("ann")
 	for _, command := range []string{"motd set", "operator add", "allow add", "allow sync", "key add mallory", "team sync"} {
 		in := strings.NewReader(key.line)
-		expectOutputContains(t, f.runRequest(Request{Args: strings.Fields(command), EndsEmpty: true, Stdin: in, Who: alice}), 2, "is missing", "- < FILE")
+		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields(command), EndsEmpty: true, Stdin: in, Who: alice}), 2, "is missing", "- < FILE")
 		if in.Len() < len(key.line) {
 			t.Errorf("%s has read its input", command)
 		}

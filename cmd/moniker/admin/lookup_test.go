@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront"
 	"moniker/sshfront/text/nick"
 )
 
@@ -70,7 +71,7 @@ func TestWatchWarnsOfLookalikeNick(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.restartNode1()
 		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "carol")})
-		w := f.startWatch(f.commands(), Request{Width: 80}, "caroI")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "caroI")
 		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "anna")})
 		synctest.Wait()
 		expectExactOutput(t, w.stop(), 0, watchHeader, "no user has the nickname caroI, but carol looks similar\n")

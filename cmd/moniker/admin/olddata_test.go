@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 const (
@@ -78,7 +79,7 @@ func TestOldDataRefusesPlansAndReadsNoInput(t *testing.T) {
 			"team sync - --dry-run", "team sync - --dry-run --stale", "allow sync - --dry-run", "ban add mallory --dry-run",
 			"motd set -", "room export lobby --stale",
 		} {
-			r := Request{Args: strings.Fields(line), Stdin: iotest.ErrReader(io.ErrNoProgress)}
+			r := sshfront.AdminRequest{Args: strings.Fields(line), Stdin: iotest.ErrReader(io.ErrNoProgress)}
 			expectExactOutput(t, f.runRequest(r), cli.NoLeader, "", oldDataRefusal)
 		}
 		if f.Index != index {
@@ -132,7 +133,7 @@ func TestNodeThatIsCatchingUpIsNotTakenForOldData(t *testing.T) {
 	config.Ready = make(chan struct{})
 	run := func(line string) callResult {
 		var out, errs strings.Builder
-		exit := dispatchRequest(t.Context(), New(replayingNode{f}, f, config), Request{Args: strings.Fields(line), Stdout: &out, Stderr: &errs})
+		exit := dispatchRequest(t.Context(), New(replayingNode{f}, f, config), sshfront.AdminRequest{Args: strings.Fields(line), Stdout: &out, Stderr: &errs})
 		if strings.Contains(out.String()+errs.String(), "convert") {
 			t.Errorf("%s:\n%s%s", line, &out, &errs)
 		}
@@ -179,7 +180,7 @@ func TestUpgradeWaitsForAutomaticRaise(t *testing.T) {
 		want := fmt.Sprintf("The cluster is at feature level %d now. It was at feature level %d.\n", fsm.Newest, f.State.Level())
 		commands := New(convertingNode{f, time.Now().Add(3 * time.Second)}, f, f.config())
 		var out, errs strings.Builder
-		exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"upgrade"}, Stdout: &out, Stderr: &errs})
+		exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"upgrade"}, Stdout: &out, Stderr: &errs})
 		if acts := f.State.Acts().Acts(); exit != cli.Done || out.String() != want || len(acts) != 1 {
 			t.Errorf("exit status %d, and the audit log has %+v\n%s%s", exit, acts, &out, &errs)
 		}

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 func TestStatusOutput(t *testing.T) {
@@ -390,7 +391,7 @@ func TestColorOutputHasSameTextAsPlainOutput(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Quorum = false
 	plain := f.run(80, "status").out
-	color := f.runRequest(Request{Args: []string{"status"}, Width: 80, Color: true}).out
+	color := f.runRequest(sshfront.AdminRequest{Args: []string{"status"}, Width: 80, Color: true}).out
 	if !strings.Contains(color, "\x1b[1munreachable, 6 s\x1b[0m") {
 		t.Errorf("trouble is not bold: %q", color)
 	}
@@ -410,7 +411,7 @@ func TestStaleStatusShowsAge(t *testing.T) {
 func TestFailedJSONOutputIsNotUsageError(t *testing.T) {
 	_, closed := io.Pipe()
 	closed.Close()
-	r := Request{Args: []string{"status", "--json"}, Stdout: closed, Stderr: io.Discard}
+	r := sshfront.AdminRequest{Args: []string{"status", "--json"}, Stdout: closed, Stderr: io.Discard}
 	if exit := dispatchRequest(t.Context(), newEmptyCluster(t).commands(), r); exit != 1 {
 		t.Errorf("exit %d, want 1", exit)
 	}

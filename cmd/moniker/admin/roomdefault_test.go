@@ -5,12 +5,13 @@ import (
 	"testing/synctest"
 
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 func TestDefaultRoomIsListedAuditedAndWatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := newClusterWithUsers(t)
-		watch := f.startWatch(f.commands(), Request{}, "")
+		watch := f.startWatch(f.commands(), sshfront.AdminRequest{}, "")
 		const joins = "New users join #news. Existing users can type: /join #news\n"
 		expectExactOutput(t, f.run(0, "room default News"), 0, "", "#news is a new room, open to all. Operators moderate it.\n"+joins)
 		expectExactOutput(t, f.run(0, "room default #news"), 0, "", joins)

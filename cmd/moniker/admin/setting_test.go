@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 func TestSettingsAcceptHumanReadableValues(t *testing.T) {
@@ -19,7 +20,7 @@ func TestSettingsAcceptHumanReadableValues(t *testing.T) {
 		{"limit.history.bytes", "256KiB", "262,144 bytes", "262144"},
 		{"limit.all.names", "1,000,000", "1,000,000", "1000000"},
 	} {
-		expectExactOutput(t, f.runRequest(Request{Args: []string{"setting", "set", c.name, c.typed}}), 0, "", c.name+" is "+c.said+".\n")
+		expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"setting", "set", c.name, c.typed}}), 0, "", c.name+" is "+c.said+".\n")
 		expectExactOutput(t, f.run(80, "setting get "+c.name), 0, c.stored+"\n", "")
 	}
 	expectExactOutput(t, f.run(80, "setting set guests yes --json"), 0, "", "")
@@ -32,7 +33,7 @@ func TestDurationFlagsEchoParsedValue(t *testing.T) {
 	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for 1w1min"), 0, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
 	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This ban is permanent.\n")
 	for _, since := range []string{"1w", "2 hours ago", "2001-01-31", "2001-01-31 08:00", "forever"} {
-		if got := f.runRequest(Request{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
+		if got := f.runRequest(sshfront.AdminRequest{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
 			t.Errorf("--since %s: %+v", since, got)
 		}
 	}

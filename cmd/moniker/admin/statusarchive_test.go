@@ -9,6 +9,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm/archival"
+	"moniker/sshfront"
 )
 
 // newClusterWithArchives returns a cluster whose three nodes are up and have complete archives.
@@ -94,12 +95,12 @@ func TestBackupOfIncompleteArchiveSuggestsAnotherNode(t *testing.T) {
 	commands := New(f, f, config)
 	for _, backupErr = range []error{archival.ErrIncomplete, archival.ErrDamaged} {
 		errs.Reset()
-		if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed ||
+		if exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"backup"}, Stdout: &out, Stderr: &errs}); exit != cli.Failed ||
 			!strings.Contains(errs.String(), "Run this on n3,") {
 			t.Errorf("exit status %d: %s", exit, &errs)
 		}
 	}
-	if exit := dispatchRequest(t.Context(), commands, Request{Args: []string{"backup", "--without-archive"}, Stdout: &out, Stderr: &errs}); exit != cli.Done || out.String() != "a backup" {
+	if exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"backup", "--without-archive"}, Stdout: &out, Stderr: &errs}); exit != cli.Done || out.String() != "a backup" {
 		t.Errorf("exit status %d: %q", exit, &out)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 // newSuspendedCluster returns a healthy cluster whose logins are suspended. The keys laptop and stolen are listed.
@@ -26,7 +27,7 @@ func (f *fakeCluster) suspendLogins() {
 
 // runLocally runs a command through the node's socket, with the given standard input.
 func (f *fakeCluster) runLocally(line, input string) callResult {
-	return f.runRequest(Request{Args: strings.Fields(line), Stdin: strings.NewReader(input)})
+	return f.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Stdin: strings.NewReader(input)})
 }
 
 func TestStatusReportsSuspendedLoginsAsDegraded(t *testing.T) {
@@ -47,7 +48,7 @@ func TestStatusDoesNotReportSuspensionFromOldSnapshot(t *testing.T) {
 	config := f.config()
 	config.Ready = make(chan struct{})
 	var out strings.Builder
-	dispatchRequest(t.Context(), New(f, f, config), Request{Args: []string{"status"}, Stdout: &out, Stderr: &out})
+	dispatchRequest(t.Context(), New(f, f, config), sshfront.AdminRequest{Args: []string{"status"}, Stdout: &out, Stderr: &out})
 	if !strings.Contains(out.String(), "feature level") || strings.Contains(out.String(), "suspended") {
 		t.Errorf("a node that has not caught up prints\n%s", &out)
 	}

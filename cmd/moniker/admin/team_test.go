@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 // teamFile builds a team file from pairs such as "ann laptop". The first word of a pair is the nickname, and the
@@ -27,8 +28,8 @@ func teamFile(pairs ...string) string {
 
 func keyFingerprint(key string) id.Fingerprint { return id.Fingerprint(generateKey(key).fingerprint) }
 
-func teamRequest(options, file string) Request {
-	return Request{Args: strings.Fields("team sync - " + options), Stdin: strings.NewReader(file)}
+func teamRequest(options, file string) sshfront.AdminRequest {
+	return sshfront.AdminRequest{Args: strings.Fields("team sync - " + options), Stdin: strings.NewReader(file)}
 }
 
 func (f *fakeCluster) syncTeam(options string, pairs ...string) callResult {
@@ -45,7 +46,7 @@ func (f *fakeCluster) loginIdentity(key string) id.Identity {
 }
 
 // expectNoChange runs r, checks its exit status and output, and fails the test if it proposed anything.
-func (f *fakeCluster) expectNoChange(r Request, exit int, parts ...string) {
+func (f *fakeCluster) expectNoChange(r sshfront.AdminRequest, exit int, parts ...string) {
 	f.t.Helper()
 	index := f.Index
 	expectOutputContains(f.t, f.runRequest(r), exit, parts...)
@@ -443,12 +444,12 @@ func TestFailedReplacementOfOnlyKeyKeepsOperatorRights(t *testing.T) {
 	}
 }
 
-// The Request.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
+// The sshfront.AdminRequest.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
 // condition, because `admin watch` also returns nil when the operator who runs it loses access.
 func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 	for line, want := range map[string]bool{"team sync - --yes": true, "nick release nobody": false, "allow list": false} {
 		got := false
-		newAuditedCluster(t).runRequest(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
+		newAuditedCluster(t).runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
 		if got != want {
 			t.Errorf("%s: changed is %v", line, got)
 		}
@@ -467,8 +468,8 @@ func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
 func TestAllowSyncNeedsConsentToOverrideTeam(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
-	request := func(options ...string) Request {
-		return Request{Args: append([]string{"allow", "sync", "-"}, options...), Stdin: strings.NewReader(string(keyFingerprint("phone")))}
+	request := func(options ...string) sshfront.AdminRequest {
+		return sshfront.AdminRequest{Args: append([]string{"allow", "sync", "-"}, options...), Stdin: strings.NewReader(string(keyFingerprint("phone")))}
 	}
 	f.expectNoChange(request(), 1, "has a team", "--yes")
 	f.expectNoChange(request("--dry-run"), 0)
@@ -482,8 +483,8 @@ func TestAllowSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
 		f.syncTeam("", "ann laptop", "ben desk")
 		return "y", nil
 	}
-	request := func() Request {
-		return Request{Args: []string{"allow", "sync", "-"}, Stdin: strings.NewReader(string(keyFingerprint("phone"))), Ask: hireBen}
+	request := func() sshfront.AdminRequest {
+		return sshfront.AdminRequest{Args: []string{"allow", "sync", "-"}, Stdin: strings.NewReader(string(keyFingerprint("phone"))), Ask: hireBen}
 	}
 	expectOutputContains(t, f.runRequest(request()), 1, "have changed while the question was open")
 	if !f.State.UnlistedKey(keyFingerprint("phone")) {
@@ -519,8 +520,8 @@ func TestSkippedLineFailsTeamSyncOnlyIfUserIsLeftOut(t *testing.T) {
 
 func TestSkippedLineFailsAllowSyncOnlyIfItsKeyIsRemoved(t *testing.T) {
 	f, ann, bob := newAuditedCluster(t), generateKey("ann").line, generateKey("bob").line
-	request := func(options string) Request {
-		return Request{Args: strings.Fields("allow sync - " + options), Stdin: strings.NewReader(ann + "\nno-pty " + bob)}
+	request := func(options string) sshfront.AdminRequest {
+		return sshfront.AdminRequest{Args: strings.Fields("allow sync - " + options), Stdin: strings.NewReader(ann + "\nno-pty " + bob)}
 	}
 	f.runArgs("allow", "add", ann, bob)
 	f.expectNoChange(request("--dry-run"), 1, "1 removed", "skipped line leaves the allowlist")

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"moniker/sshfront"
 )
 
 // newTeamOfThree returns a cluster whose team is ann, ben and cy. ann is its operator.
@@ -36,7 +38,7 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 
 func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
 	f := newTeamOfThree(t)
-	asAnn := func(options string, pairs ...string) Request {
+	asAnn := func(options string, pairs ...string) sshfront.AdminRequest {
 		r := teamRequest(options, teamFile(append(pairs, "ben ben", "cy cy")...))
 		r.Who, r.Key = keyFingerprint("ann").Own(), keyFingerprint("ann")
 		return r
@@ -52,7 +54,7 @@ func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
 func TestOnlyAnAnswerOfYesConsentsToTheLockoutThatWasShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newTeamOfThree(t)
-		request := func(ask func(context.Context, string) (string, error)) Request {
+		request := func(ask func(context.Context, string) (string, error)) sshfront.AdminRequest {
 			r := teamRequest("", teamFile("ann ann"))
 			r.Ask = ask
 			return r

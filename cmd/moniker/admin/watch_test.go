@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront"
 )
 
 // fakeFeed is a Feed from which tests can drop events.
@@ -99,7 +100,7 @@ type runningWatch struct {
 	exit      chan int
 }
 
-func (f *fakeCluster) startWatch(c *Commands, r Request, line string) *runningWatch {
+func (f *fakeCluster) startWatch(c *Commands, r sshfront.AdminRequest, line string) *runningWatch {
 	f.t.Helper()
 	w := &runningWatch{exit: make(chan int, 1)}
 	ctx, cancel := context.WithCancel(f.t.Context())
@@ -142,7 +143,7 @@ func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.startWatch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
 		if got := w.out.String(); got != watchHeader {
 			t.Errorf("before anything happens there is %q", got)
 		}
@@ -167,8 +168,8 @@ func TestWatchShowsRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
-		all := f.startWatch(f.commands(), Request{Width: 80}, "")
-		one := f.startWatch(f.commands(), Request{Width: 80}, "carol")
+		all := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
+		one := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "carol")
 		session := id.Session{Incarnation: inc1, Number: 1}
 		f.mustApply(inc1, fsm.Attach{Session: session, Identity: alice, Nick: testNick("alice")})
 		f.run(80, "nick register alice")
@@ -198,9 +199,9 @@ func TestWatchShowsBans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.age.Store(0)
-		all := f.startWatch(f.commands(), Request{Width: 100}, "")
-		one := f.startWatch(f.commands(), Request{Width: 100}, "mallory")
-		objects := f.startWatch(f.commands(), Request{}, "mallory --json")
+		all := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 100}, "")
+		one := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 100}, "mallory")
+		objects := f.startWatch(f.commands(), sshfront.AdminRequest{}, "mallory --json")
 		createModeratedRoom(f)
 		f.advanceTime(2 * time.Second)
 		f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
@@ -258,9 +259,9 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 		f := newPopulatedCluster(t)
 		f.age.Store(0)
 		f.restartNode1()
-		all := f.startWatch(f.commands(), Request{Width: 100}, "")
-		one := f.startWatch(f.commands(), Request{Width: 100}, "bob")
-		objects := f.startWatch(f.commands(), Request{}, "bob --json")
+		all := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 100}, "")
+		one := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 100}, "bob")
+		objects := f.startWatch(f.commands(), sshfront.AdminRequest{}, "bob --json")
 		f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: carol, Nick: testNick("bob")})
 		alices, bobs := id.Session{Incarnation: inc2, Number: 0xc1}, id.Session{Incarnation: inc3, Number: 1}
 		f.mustApply(inc2, fsm.Join{Session: alices, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}}) // alice becomes the room's operator
@@ -288,8 +289,8 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 func TestWatchFiltersByNick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
-		w := f.startWatch(f.commands(), Request{Width: 40}, "ANNA bob")
-		narrow := f.startWatch(f.commands(), Request{Width: 12}, "bob")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 40}, "ANNA bob")
+		narrow := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 12}, "bob")
 		publishSampleEvents(f)
 		expectExactOutput(t, w.stop(), 0, ""+
 			"TIME (UTC)  EVENT     NAME      TOKEN\n"+
@@ -305,7 +306,7 @@ func TestWatchPrintsEventsAsJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.startWatch(f.commands(), Request{Width: 40}, "-o json")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 40}, "-o json")
 		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 1}, Identity: alice, Nick: testNick("alice")})
 		f.mustApply(inc1, fsm.Claim{Session: id.Session{Incarnation: inc1, Number: 1}, Nick: nickWithKey("Alice", "alice")})
 		f.mustApply(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
@@ -333,7 +334,7 @@ func TestSlowWatchReportsSkippedEvents(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
 		slow := &blockingWriter{release: make(chan struct{})}
-		w := f.startWatch(f.commands(), Request{Stdout: slow}, "-o json")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Stdout: slow}, "-o json")
 		set := func(n int64) {
 			f.mustApply(inc1, fsm.SetSetting{Name: setting.LimitNames, Value: n})
 			synctest.Wait()
@@ -354,7 +355,7 @@ func TestSlowWatchReportsSkippedEvents(t *testing.T) {
 			t.Errorf("it got %q", lines)
 		}
 
-		again := f.startWatch(f.commands(), Request{Width: 80}, "")
+		again := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
 		f.events.dropOldest(-5) // simulate a snapshot, which empties the feed and advances its head
 		f.events.publish(nil)
 		synctest.Wait()
@@ -365,7 +366,7 @@ func TestSlowWatchReportsSkippedEvents(t *testing.T) {
 func TestWatchEndsWhenOutputBreaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
-		w := f.startWatch(f.commands(), Request{Stdout: failingWriter{}}, "")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Stdout: failingWriter{}}, "")
 		if exit := <-w.exit; exit != 1 {
 			t.Errorf("exit %d", exit)
 		}
@@ -383,7 +384,7 @@ func TestWatchReportsQuorumLossAndRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
-		w := f.startWatch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
 		for _, age := range []time.Duration{time.Second, 0, 4 * time.Second, 5 * time.Second, time.Millisecond, 0, 0} {
 			f.age.Store(int64(age))
 			<-time.After(quorumCheckInterval)
@@ -400,7 +401,7 @@ func TestWatchEndsWhenNodeStops(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.age.Store(0)
 		f.stopping = make(chan struct{})
-		w := f.startWatch(f.commands(), Request{Width: 80}, "")
+		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
 		close(f.stopping)
 		exit := <-w.exit
 		expectExactOutput(t, callResult{exit, w.out.String(), w.errs.String()}, 1, watchHeader, "moniker: n1 is stopping.\n  Watch through another node.\n")
@@ -426,7 +427,7 @@ func TestWatchEndsWhenOperatorIsRemoved(t *testing.T) {
 				f.age.Store(0)
 				f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 				var w *runningWatch
-				when(f, func() { w = f.startWatch(f.commands(), Request{Width: 80, Who: alice}, "") })
+				when(f, func() { w = f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80, Who: alice}, "") })
 				synctest.Wait()
 				select {
 				case exit := <-w.exit:
@@ -449,16 +450,16 @@ func TestNumberOfWatchesIsLimited(t *testing.T) {
 		commands := f.commands()
 		var all []*runningWatch
 		for range maxWatches {
-			all = append(all, f.startWatch(commands, Request{}, ""))
+			all = append(all, f.startWatch(commands, sshfront.AdminRequest{}, ""))
 		}
-		w := f.startWatch(commands, Request{}, "")
+		w := f.startWatch(commands, sshfront.AdminRequest{}, "")
 		expectExactOutput(t, w.stop(), 1, "", "moniker: n1 has 16 running watches, and that is the limit.\n  End one of them, or watch through another node.\n")
 		expectExactOutput(t, all[0].stop(), 0, watchHeader, "")
-		w = f.startWatch(commands, Request{}, "--stale")
+		w = f.startWatch(commands, sshfront.AdminRequest{}, "--stale")
 		expectExactOutput(t, w.stop(), 2, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
-		w = f.startWatch(commands, Request{}, "a:b")
+		w = f.startWatch(commands, sshfront.AdminRequest{}, "a:b")
 		expectExactOutput(t, w.stop(), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
-		all[0] = f.startWatch(commands, Request{}, "alice")
+		all[0] = f.startWatch(commands, sshfront.AdminRequest{}, "alice")
 		for _, w := range all {
 			if got := w.stop(); got.exit != 0 {
 				t.Errorf("%+v", got)

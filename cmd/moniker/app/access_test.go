@@ -10,13 +10,14 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
 
 // allowAnyKey opens a cluster, which admits nobody when it is new.
-func allowAnyKey(t *testing.T, c Config) {
+func allowAnyKey(t *testing.T, c config.Config) {
 	t.Helper()
 	mustRunAdmin(t, c, "setting", "set", "allowlist", "0")
 }
@@ -25,7 +26,7 @@ func allowAnyKey(t *testing.T, c Config) {
 func fingerprintOf(user string) string { return ssh.FingerprintSHA256(rig.Key(user).PublicKey()) }
 
 // awaitSyncAdvice waits until a node's start ends with the command that admits a team.
-func awaitSyncAdvice(t *testing.T, c Config, out *rig.Output, reason string) {
+func awaitSyncAdvice(t *testing.T, c config.Config, out *rig.Output, reason string) {
 	t.Helper()
 	last := ": moniker admin --dir " + cli.QuoteArg(c.Dir) + " team sync FILE\n"
 	out.Await(t, last)

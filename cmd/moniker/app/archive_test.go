@@ -13,6 +13,7 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -20,7 +21,7 @@ import (
 
 // startNodeWithMessages starts a node and posts 50 messages. All of them are archived, and the newest 20 also stay in
 // memory.
-func startNodeWithMessages(t *testing.T) (c Config, stop func() error) {
+func startNodeWithMessages(t *testing.T) (c config.Config, stop func() error) {
 	t.Helper()
 	c = newBootstrapConfig(t, "n1")
 	_, stop = startAndWait(t, c)
@@ -40,7 +41,7 @@ func startNodeWithMessages(t *testing.T) (c Config, stop func() error) {
 
 // awaitArchive waits until the node's archive holds the given number of messages and no node's archive has a gap. It
 // returns the output of `admin status`.
-func awaitArchive(t *testing.T, c Config, messages int) (status string) {
+func awaitArchive(t *testing.T, c config.Config, messages int) (status string) {
 	t.Helper()
 	if !rig.WaitUntil(time.Minute, func() bool {
 		status = mustRunAdmin(t, c, "status")
@@ -51,7 +52,7 @@ func awaitArchive(t *testing.T, c Config, messages int) (status string) {
 	return status
 }
 
-func recoverFromCopy(t *testing.T, c Config) string {
+func recoverFromCopy(t *testing.T, c config.Config) string {
 	t.Helper()
 	exit, out, errs := runMoniker(t, "recover", "--dir", c.Dir, "--from-copy", "--yes")
 	if exit != cli.Done {
@@ -69,7 +70,7 @@ func TestRestoreAndRecoverPreserveArchive(t *testing.T) {
 	wantContains(t, output, "Restored the backup", ", 50 messages.\n")
 	must(t, stop())
 	must(t, os.Remove(filepath.Join(first.Dir, archive.File))) // the archive can be rebuilt from the Raft log
-	for _, c := range []Config{c, first} {
+	for _, c := range []config.Config{c, first} {
 		if output := recoverFromCopy(t, c); !strings.HasPrefix(output, "The data of ") || !strings.Contains(output, ", 50 messages.\n") {
 			t.Errorf("recover says:\n%s", output)
 		}
@@ -97,7 +98,7 @@ func TestRestoreAndRecoverCommandsPrintDataLossWarningFirst(t *testing.T) {
 	startAndWait(t, damaged)
 	awaitStatus(t, damaged, "no node can fill")
 	mustRunAdmin(t, damaged, "archive", "accept-loss", "--yes")
-	for _, c := range []Config{partial, damaged} {
+	for _, c := range []config.Config{partial, damaged} {
 		wantContains(t, awaitArchive(t, c, 20), acceptedLossNotice)
 	}
 	mustRunAdmin(t, partial, "setting", "set", "retention.age", "1y")
@@ -120,7 +121,7 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 	stops := startAllAndWait(t, n1, n2, n3)
 	stopAndWipeNode(t, n3, stops[2])
 	must(t, errors.Join(stops[0](), stops[1]()))
-	for _, c := range []Config{n1, n2} {
+	for _, c := range []config.Config{n1, n2} {
 		must(t, os.Remove(filepath.Join(c.Dir, archive.File)))
 	}
 	startAllAndWait(t, n1, n2) // existing members serve users even without their archives
@@ -155,7 +156,7 @@ func TestRemovingNodeWithLastArchiveCopyRequiresAcceptLossFlag(t *testing.T) {
 }
 
 // fetchReadiness returns the response body of /readyz, or "" if the request fails.
-func fetchReadiness(c Config) string {
+func fetchReadiness(c config.Config) string {
 	answer, err := http.Get("http://" + c.Metrics + "/readyz")
 	if err != nil {
 		return ""

@@ -11,12 +11,13 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/rig"
 )
 
 // runOverSSH logs in as the given user and runs an exec command, or a shell session if command is empty. It sends
 // input on stdin and returns the combined output.
-func runOverSSH(t *testing.T, c Config, user, command, input string) string {
+func runOverSSH(t *testing.T, c config.Config, user, command, input string) string {
 	t.Helper()
 	client, err := rig.Dial(c.SSH, user, time.Minute)
 	must(t, err)
@@ -38,7 +39,7 @@ func runOverSSH(t *testing.T, c Config, user, command, input string) string {
 	return out.String()
 }
 
-func awaitStatus(t *testing.T, c Config, text string) {
+func awaitStatus(t *testing.T, c config.Config, text string) {
 	t.Helper()
 	var status string
 	if !rig.WaitUntil(time.Minute, func() bool {
@@ -104,7 +105,7 @@ func TestCorruptMessageIsRepairedFromBackupOverSSH(t *testing.T) {
 	}
 }
 
-func replaceInArchive(t *testing.T, c Config, old, with string) {
+func replaceInArchive(t *testing.T, c config.Config, old, with string) {
 	file := filepath.Join(c.Dir, archive.File)
 	data, err := os.ReadFile(file)
 	must(t, err)

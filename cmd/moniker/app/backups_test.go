@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
 
 // backupMetrics returns the time of the last backup and the number of failures.
-func backupMetrics(t *testing.T, c Config) (last, failures string) {
+func backupMetrics(t *testing.T, c config.Config) (last, failures string) {
 	t.Helper()
 	m := regexp.MustCompile(`(?ms)^moniker_backup_failures_total (\S+)$.*^moniker_last_backup_timestamp_seconds (\S+)$`).FindStringSubmatch(httpGet(t, "http://"+c.Metrics+"/metrics"))
 	if m == nil {
@@ -80,7 +82,7 @@ func TestAuditLogAndMetricsRecordBackupResult(t *testing.T) {
 	c := newBootstrapConfig(t, "n1")
 	c.Metrics = ports.FreeAddr(t)
 	_, stop := startAndWait(t, c)
-	if exit := Main(t.Context(), []string{"admin", "--dir", c.Dir, "backup"}, Streams{Out: diskFullWriter{}, Err: io.Discard}); exit != cli.Failed {
+	if exit := Main(t.Context(), []string{"admin", "--dir", c.Dir, "backup"}, cmdio.Streams{Out: diskFullWriter{}, Err: io.Discard}); exit != cli.Failed {
 		t.Errorf("exit status %d on a full disk", exit)
 	}
 	rig.Eventually(t, time.Minute, "the audit has the failure", func() bool {

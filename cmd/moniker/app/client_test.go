@@ -8,8 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 )
 
@@ -20,7 +21,7 @@ func (diskFullWriter) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 func TestStdoutWriteFailureIsReported(t *testing.T) {
 	dir := t.TempDir()
-	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		io.WriteString(r.Stdout, "the answer\n")
 		return cli.Done
 	})
@@ -45,7 +46,7 @@ func TestStdoutWriteFailureIsReported(t *testing.T) {
 		for word := range strings.FieldsSeq(line) {
 			args = append(args, strings.ReplaceAll(word, "DIR", dir))
 		}
-		exit := Main(t.Context(), args, Streams{Out: diskFullWriter{}, Err: &errs})
+		exit := Main(t.Context(), args, cmdio.Streams{Out: diskFullWriter{}, Err: &errs})
 		if exit != want.exit || errs.String() != want.err {
 			t.Errorf("%s: exit status %d\n%s", line, exit, errs.String())
 		}

@@ -13,7 +13,7 @@ import (
 	"moniker/cmd/moniker/node/config"
 )
 
-func demoCommand(s Streams) *cobra.Command {
+func demoCommand(s cmdio.Streams) *cobra.Command {
 	c := demo.Config{Dir: config.DemoDir, Stdin: s.In, Stdout: s.Out}
 	cmd := cli.Command("demo", "run a local cluster to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()

@@ -15,6 +15,8 @@ import (
 
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -22,10 +24,10 @@ import (
 )
 
 // startTwoNodeCluster starts a cluster of two voters and returns their configurations.
-func startTwoNodeCluster(t *testing.T) (n1, n2 Config, stop func()) {
+func startTwoNodeCluster(t *testing.T) (n1, n2 config.Config, stop func()) {
 	t.Helper()
 	dir := t.TempDir()
-	n1 = Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	n1 = config.Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, stopFirst := startNode(t, n1)
 	first.Await(t, "n1 is ready: ssh -p ")
 	n2 = newJoinConfig(t, n1, "n2")
@@ -44,14 +46,14 @@ func startTwoNodeCluster(t *testing.T) (n1, n2 Config, stop func()) {
 
 // newJoinConfig creates a join token on the given member, and returns the configuration of a new node that joins with
 // this token.
-func newJoinConfig(t *testing.T, member Config, name string, options ...string) Config {
+func newJoinConfig(t *testing.T, member config.Config, name string, options ...string) config.Config {
 	t.Helper()
 	token := mustRunAdmin(t, member, append([]string{"token", "create"}, options...)...)
-	read, err := Token("", token, nil)
+	read, err := config.NewTokenLoader("", token, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Config{
+	return config.Config{
 		Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: member.Peer, Token: read,
 	}
 }
@@ -69,7 +71,7 @@ func runWithLeader(t *testing.T, args ...string) (exit int, out, errs string) {
 
 // mustRunAdmin runs an admin command on a node and returns its standard output. It retries while there is no leader,
 // and fails the test on any other error.
-func mustRunAdmin(t *testing.T, c Config, args ...string) string {
+func mustRunAdmin(t *testing.T, c config.Config, args ...string) string {
 	t.Helper()
 	exit, out, errs := runWithLeader(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
 	if exit != 0 {
@@ -123,7 +125,7 @@ func TestRestoreRejectsInvalidBackupOrDataDir(t *testing.T) {
 func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	n1 := config.Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, _ := startNode(t, n1)
 	first.Await(t, "n1 is ready")
 	file, err := os.Create(filepath.Join(dir, "backup"))
@@ -132,7 +134,7 @@ func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 	}
 	defer file.Close()
 	// stdout and stderr share one file, as with 2>&1
-	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 {
+	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, cmdio.Streams{Out: file, Err: file}); exit != 0 {
 		t.Fatalf("exit status %d", exit)
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
@@ -140,7 +142,7 @@ func TestBackupWrittenToStdoutCanBeRestoredFromStdin(t *testing.T) {
 	}
 	out := new(rig.Output)
 	line := []string{"restore", "--dir", filepath.Join(dir, "n2"), "--from", "-", "--name", "n2", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2"}
-	if exit := Main(t.Context(), line, Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 created") {
+	if exit := Main(t.Context(), line, cmdio.Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 created") {
 		t.Errorf("exit status %d: %s", exit, out)
 	}
 }
@@ -177,7 +179,7 @@ func TestHelpOfRecoverCommandExplainsWhichNodeToChoose(t *testing.T) {
 
 // restoreBackup restores a backup into a new data directory. It returns the new node's configuration and the output
 // of `moniker restore`.
-func restoreBackup(t *testing.T, data string) (Config, string) {
+func restoreBackup(t *testing.T, data string) (config.Config, string) {
 	t.Helper()
 	c, file := newBootstrapConfig(t, "n5"), filepath.Join(t.TempDir(), "backup")
 	if err := os.WriteFile(file, []byte(data), 0o600); err != nil {
@@ -194,7 +196,7 @@ func TestBackupPreservesHostKeysAtEachRotationStep(t *testing.T) {
 	t.Parallel()
 	n1 := newBootstrapConfig(t, "n1")
 	startAndWait(t, n1)
-	keysOf := func(c Config) string {
+	keysOf := func(c config.Config) string {
 		table, _, _ := strings.Cut(mustRunAdmin(t, c, "hostkey", "show"), "\n\n")
 		return table
 	}
@@ -240,6 +242,6 @@ func TestErrorForCorruptNodeConfigSuggestsRejoining(t *testing.T) {
 		t.Fatal(err)
 	}
 	var output strings.Builder
-	cli.Print(&output, serveUntilError(t, Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
+	cli.Print(&output, serveUntilError(t, config.Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
 	wantContains(t, output.String(), "node.json is damaged", "With --peers it then replaces itself.")
 }

@@ -8,12 +8,14 @@ import (
 	"sync"
 	"testing"
 
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/long"
 	"moniker/test/support/rig"
 )
 
 // startNode runs a node until stop is called. stop returns the node's error.
-func startNode(t *testing.T, c Config) (out *rig.Output, stop func() error) {
+func startNode(t *testing.T, c config.Config) (out *rig.Output, stop func() error) {
 	t.Helper()
 	long.SkipIfShort(t, "it waits for a real node")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -38,7 +40,7 @@ func startNode(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 func runMoniker(t *testing.T, args ...string) (exit int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
-	exit = Main(t.Context(), args, Streams{In: strings.NewReader(""), Out: &o, Err: &e})
+	exit = Main(t.Context(), args, cmdio.Streams{In: strings.NewReader(""), Out: &o, Err: &e})
 	return exit, o.String(), testEnvWarning.ReplaceAllString(e.String(), "")
 }
 

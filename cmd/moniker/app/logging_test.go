@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
@@ -46,13 +48,13 @@ func lastLine(text string) string {
 
 func TestStartupErrorIsLastLogLine(t *testing.T) {
 	t.Parallel()
-	for want, injectFault := range map[string]func(*testing.T, *Config){
-		"is in use by another program": func(t *testing.T, c *Config) { c.SSH = busyAddress(t) },
-		"no answer from": func(t *testing.T, c *Config) {
+	for want, injectFault := range map[string]func(*testing.T, *config.Config){
+		"is in use by another program": func(t *testing.T, c *config.Config) { c.SSH = busyAddress(t) },
+		"no answer from": func(t *testing.T, c *config.Config) {
 			c.Init, c.Join = false, ports.FreeAddr(t)
 			c.Token = func() (transport.JoinToken, error) { return transport.JoinToken{}, nil }
 		},
-		"raft.db": func(t *testing.T, c *Config) {
+		"raft.db": func(t *testing.T, c *config.Config) {
 			_, stop := startAndWait(t, *c)
 			stop()
 			if err := os.Remove(filepath.Join(c.Dir, "raft.db")); err != nil {
@@ -149,7 +151,7 @@ func (w blockingWriter) Write(p []byte) (int, error) {
 
 // startServeCommand runs "moniker serve" as a new single-node cluster until the test ends. The returned channel
 // receives the exit status.
-func startServeCommand(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int) {
+func startServeCommand(t *testing.T, s cmdio.Streams) (dir string, stop func(), ended <-chan int) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "n1")
 	ctx, stop := context.WithCancel(t.Context())
@@ -170,7 +172,7 @@ func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	blocked := make(blockingWriter)
-	dir, stop, ended := startServeCommand(t, Streams{In: strings.NewReader(""), Out: blocked, Err: blocked})
+	dir, stop, ended := startServeCommand(t, cmdio.Streams{In: strings.NewReader(""), Out: blocked, Err: blocked})
 	t.Cleanup(func() { close(blocked) })
 	rig.Eventually(t, time.Minute, "the node elects itself", func() bool {
 		exit, _, _ := runMoniker(t, "admin", "--dir", dir, "setting", "set", "guests", "0")
@@ -190,7 +192,7 @@ func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 func TestSIGHUPReopensLog(t *testing.T) {
 	long.SkipIfShort(t, "it waits for a real node")
 	out := new(rig.Output)
-	dir, _, _ := startServeCommand(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
+	dir, _, _ := startServeCommand(t, cmdio.Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
 	out.Await(t, "n1 is ready")
 	path := filepath.Join(dir, datadir.LogFile)
 	if err := os.Rename(path, path+".1"); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
@@ -17,7 +18,7 @@ import (
 // register metrics.
 func scrapeNewNode(t *testing.T) string {
 	t.Helper()
-	c := Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
+	c := config.Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
 	out, _ := startNode(t, c)
 	out.Await(t, "n1 is ready")
 	return httpGet(t, "http://"+c.Metrics+"/metrics")

@@ -22,17 +22,17 @@ import (
 )
 
 // newPeerConfigs returns the configurations of nodes with the same --peers, in the order of that list.
-func newPeerConfigs(t *testing.T, n int) []Config {
+func newPeerConfigs(t *testing.T, n int) []config.Config {
 	t.Helper()
 	var list []string
 	for range n {
 		list = append(list, ports.FreeAddr(t))
 	}
 	list = config.PeerList(datadir.Record{Further: datadir.Further{Peers: strings.Join(list, ",")}})
-	all := make([]Config, n)
+	all := make([]config.Config, n)
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
-		all[i] = Config{
+		all[i] = config.Config{
 			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: cmdtest.Secret,
 		}
 	}
@@ -40,7 +40,7 @@ func newPeerConfigs(t *testing.T, n int) []Config {
 }
 
 // startAllAndWait starts the nodes concurrently and waits until all of them are ready.
-func startAllAndWait(t *testing.T, all ...Config) (stops []func() error) {
+func startAllAndWait(t *testing.T, all ...config.Config) (stops []func() error) {
 	t.Helper()
 	var outs []*rig.Output
 	for _, c := range all {
@@ -54,7 +54,7 @@ func startAllAndWait(t *testing.T, all ...Config) (stops []func() error) {
 }
 
 // awaitStandbyReason waits until `admin status` reports that the node is not in a cluster yet for the given reason.
-func awaitStandbyReason(t *testing.T, c Config, reason string) {
+func awaitStandbyReason(t *testing.T, c config.Config, reason string) {
 	t.Helper()
 	var errs string
 	if !rig.WaitUntil(time.Minute, func() bool {
@@ -66,7 +66,7 @@ func awaitStandbyReason(t *testing.T, c Config, reason string) {
 	}
 }
 
-func stopAndWipeNode(t *testing.T, c Config, stop func() error) {
+func stopAndWipeNode(t *testing.T, c config.Config, stop func() error) {
 	t.Helper()
 	if err := errors.Join(stop(), os.RemoveAll(c.Dir)); err != nil {
 		t.Fatal(err)

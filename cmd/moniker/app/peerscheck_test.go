@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
 )
 
 // startAsSingleServer starts a node with --init in place of its --peers, and lets a user write there.
-func startAsSingleServer(t *testing.T, c Config) (stop func() error) {
+func startAsSingleServer(t *testing.T, c config.Config) (stop func() error) {
 	t.Helper()
 	c.Peers, c.SecretText, c.Init = "", "", true
 	_, stop = startAndWait(t, c)

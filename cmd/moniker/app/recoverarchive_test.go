@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"moniker/cluster/archive"
+	"moniker/cmd/moniker/node/config"
 )
 
 func TestRecoverErasesArchivedMessagesNewerThanRaftLog(t *testing.T) {
@@ -14,7 +15,7 @@ func TestRecoverErasesArchivedMessagesNewerThanRaftLog(t *testing.T) {
 	c, stop := startNodeWithMessages(t)
 	must(t, stop())
 	intact, damaged := c, c
-	for _, older := range []*Config{&intact, &damaged} {
+	for _, older := range []*config.Config{&intact, &damaged} {
 		older.Dir = filepath.Join(t.TempDir(), "copy")
 		must(t, os.CopyFS(older.Dir, os.DirFS(c.Dir)))
 	}
@@ -30,7 +31,7 @@ func TestRecoverErasesArchivedMessagesNewerThanRaftLog(t *testing.T) {
 
 	_, output, _ := runMoniker(t, "recover", "--dir", intact.Dir, "--from-copy")
 	wantContains(t, output, "This erases 1 message and 1 edit from after ", ", 50 messages.\n", "Type yes")
-	for _, older := range []Config{intact, damaged} {
+	for _, older := range []config.Config{intact, damaged} {
 		recoverFromCopy(t, older)
 		_, stop = startAndWait(t, older)
 		awaitArchive(t, older, 50)

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/dirtree"
 	"moniker/test/support/long"
 )
 
 // stoppedNodeWithSnapshot returns a stopped single server with an allowlist, whose log has these messages after its
 // snapshot.
-func stoppedNodeWithSnapshot(t *testing.T, messages ...string) Config {
+func stoppedNodeWithSnapshot(t *testing.T, messages ...string) config.Config {
 	t.Helper()
 	c, stop := startNodeWithMessages(t)
 	mustRunAdmin(t, c, "allow", "add", fingerprintOf("alice"))

@@ -3,6 +3,8 @@ package app
 import (
 	"strings"
 	"testing"
+
+	"moniker/cmd/moniker/node/config"
 )
 
 func TestRestoringBackupOrRecoveringCopyClearsRetentionPeriods(t *testing.T) {
@@ -15,7 +17,7 @@ func TestRestoringBackupOrRecoveringCopyClearsRetentionPeriods(t *testing.T) {
 	mustRunAdmin(t, first, "setting", "set", "retention.bytes", "1GB")
 	second, output := restoreBackup(t, mustRunAdmin(t, first, "backup"))
 	must(t, stop())
-	for output, c := range map[string]Config{output: second, recoverFromCopy(t, first): first} {
+	for output, c := range map[string]config.Config{output: second, recoverFromCopy(t, first): first} {
 		startAndWait(t, c)
 		rules := func() string {
 			return mustRunAdmin(t, c, "setting", "get", "retention.age", "--json") + mustRunAdmin(t, c, "setting", "get", "retention.bytes") + mustRunAdmin(t, c, "room", "show", "lobby", "--json")

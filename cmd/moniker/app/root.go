@@ -22,7 +22,7 @@ import (
 )
 
 // Main runs a command line and returns its exit status.
-func Main(ctx context.Context, args []string, s Streams) int {
+func Main(ctx context.Context, args []string, s cmdio.Streams) int {
 	exit := cli.Done
 	out := &cmdio.CheckedWriter{Writer: s.Out}
 	root := newRootCommand(s, out, &exit)
@@ -48,11 +48,11 @@ func Main(ctx context.Context, args []string, s Streams) int {
 
 // Tree returns the program's command tree, from which the manual pages are generated. See admin.Tree for the admin
 // subcommands.
-func Tree() *cobra.Command { return newRootCommand(Streams{}, io.Discard, new(int)) }
+func Tree() *cobra.Command { return newRootCommand(cmdio.Streams{}, io.Discard, new(int)) }
 
 // newRootCommand returns the root command, which prints to out. The admin, chat and serve subcommands store their
 // exit status in *exit.
-func newRootCommand(s Streams, out io.Writer, exit *int) *cobra.Command {
+func newRootCommand(s cmdio.Streams, out io.Writer, exit *int) *cobra.Command {
 	root := cli.Group("moniker", "a chat server over SSH in which every nickname has exactly one owner", versionCommand(out))
 	root.Example = `  moniker demo                     # start here: three nodes on this machine
   moniker serve --init             # run one server, on port 2222
@@ -100,7 +100,7 @@ const serveExamples = `  # One server:
   moniker serve --dir data --secret @secret \
     --peers chat1:7201,chat2:7201,chat3:7201`
 
-func serveCommand(s Streams, exit *int) *cobra.Command {
+func serveCommand(s cmdio.Streams, exit *int) *cobra.Command {
 	var c config.Config
 	var token string
 	var fd, switchFD int
@@ -153,7 +153,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 }
 
 // serveWithFlags completes c from the remaining flags and the environment, and then runs the node.
-func serveWithFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switchFD int) (err error) {
+func serveWithFlags(ctx context.Context, c config.Config, s cmdio.Streams, token string, fd, switchFD int) (err error) {
 	if c.Dir == "" && config.IsDirEnvSet() {
 		return cmdio.UsageError("MONIKER_DIR is empty.", "Set it to the node's data directory, or add --dir DIR.")
 	}

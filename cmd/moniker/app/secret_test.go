@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/cmdtest"
 	"moniker/test/support/ports"
@@ -24,7 +25,7 @@ func TestPlaceholderSecretPreventsBootstrap(t *testing.T) {
 	listed.SecretText = cmdtest.PlaceholderSecret
 	alone := listed
 	alone.Peers, alone.Init = "", true
-	for _, c := range []Config{listed, alone} {
+	for _, c := range []config.Config{listed, alone} {
 		cmdtest.WantError(t, Serve(ctx, c), cli.Usage, "the secret in MONIKER_SECRET may be a placeholder that no tool has replaced, which others can guess.")
 		must(t, datadir.CheckEmpty(c.Dir))
 	}

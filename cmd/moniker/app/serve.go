@@ -53,7 +53,7 @@ type nodeDeps struct {
 // Serve runs a node until ctx is done or the node must stop. It locks the data directory and tries every port first,
 // so that conflicts are reported immediately. Before returning, it waits up to five seconds after the node has
 // stopped for all other goroutines to exit.
-func Serve(ctx context.Context, c Config) error {
+func Serve(ctx context.Context, c config.Config) error {
 	return cmdio.WithExitStatus(serve(ctx, c))
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
@@ -24,7 +25,7 @@ import (
 func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	n1 := config.Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, stopFirst := startNode(t, n1)
 	first.Await(t, "n1 is ready: ssh -p ")
 
@@ -35,11 +36,11 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "token"), []byte(token), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	named, err := Token("@"+filepath.Join(dir, "token"), "", os.ReadFile)
+	named, err := config.NewTokenLoader("@"+filepath.Join(dir, "token"), "", os.ReadFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n2 := Config{Dir: filepath.Join(dir, "n2"), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: n1.Peer, Token: named}
+	n2 := config.Config{Dir: filepath.Join(dir, "n2"), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: n1.Peer, Token: named}
 	second, stopSecond := startNode(t, n2)
 	second.Await(t, "n2 is ready: ssh -p ")
 	if exit, out, errs := runWithLeader(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
@@ -51,7 +52,7 @@ func TestNodesCanBootstrapJoinAndRestart(t *testing.T) {
 		t.Errorf("n2: %v", err)
 	}
 	scrape := ports.FreeAddr(t)
-	again, stopAgain := startNode(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
+	again, stopAgain := startNode(t, config.Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
 	again.Await(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", cli.QuoteArg(n2.Dir), n2.SSH, n2.Peer, scrape))
 	again.Await(t, "n2 is ready: ssh -p 2222 chat.example\n")
 	runWithLeader(t, "admin", "--dir="+n1.Dir, "nick", "list") // Unlike status, this waits until n1 has the newest entries.
@@ -139,7 +140,7 @@ func TestAddressOrDataDirInUseIsReported(t *testing.T) {
 	}
 	defer l.Close()
 	busy := l.Addr().String()
-	c := Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
+	c := config.Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
 	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer = c.Peer, busy
 	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
@@ -187,7 +188,7 @@ func TestInterruptedEnrollmentResumes(t *testing.T) {
 func TestJoinFailsWhenTargetIsUnreachable(t *testing.T) {
 	addr := ports.FreeAddr(t)
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
-	c := Config{
+	c := config.Config{
 		Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr,
 		Token: func() (transport.JoinToken, error) { return token, nil },
 	}
@@ -205,11 +206,11 @@ func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 	cmdtest.WantError(t, explainJoinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	swapped := strings.Replace(token.Text(), "eHh4", "eHhX", 1)
-	mistyped, err := Token("", swapped, os.ReadFile)
+	mistyped, err := config.NewTokenLoader("", swapped, os.ReadFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
+	c := config.Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
 	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
@@ -219,7 +220,7 @@ func newTestEnroller(c config.Config, f *datadir.Folder) enroller {
 
 func TestJoinTriesEachAddress(t *testing.T) {
 	dir := t.TempDir()
-	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	n1 := config.Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, _ := startNode(t, n1)
 	first.Await(t, "n1 is ready")
 	file := filepath.Join(dir, "token")
@@ -243,7 +244,7 @@ func TestJoinTriesEachAddress(t *testing.T) {
 		<-ended
 	}()
 	go func() {
-		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), Streams{In: strings.NewReader(token), Out: out, Err: out})
+		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), cmdio.Streams{In: strings.NewReader(token), Out: out, Err: out})
 	}()
 	out.Await(t, "n2 is ready")
 }

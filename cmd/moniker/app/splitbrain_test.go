@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/cmdtest"
 	"moniker/test/support/long"
@@ -19,13 +20,13 @@ import (
 )
 
 // newBootstrapConfig returns the configuration of a node that bootstraps a new cluster.
-func newBootstrapConfig(t *testing.T, name string) Config {
+func newBootstrapConfig(t *testing.T, name string) config.Config {
 	t.Helper()
-	return Config{Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	return config.Config{Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 }
 
 // startAndWait starts a node, waits until it is ready, and returns its log.
-func startAndWait(t *testing.T, c Config) (log *rig.Output, stop func() error) {
+func startAndWait(t *testing.T, c config.Config) (log *rig.Output, stop func() error) {
 	t.Helper()
 	log = new(rig.Output)
 	c.Stderr = log
@@ -35,13 +36,13 @@ func startAndWait(t *testing.T, c Config) (log *rig.Output, stop func() error) {
 }
 
 // serveUntilError runs a node that is expected to fail, and returns its error. It stops the node after a minute.
-func serveUntilError(t *testing.T, c Config) error {
+func serveUntilError(t *testing.T, c config.Config) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	return serve(ctx, c)
 }
 
-func clusterID(t *testing.T, c Config) string {
+func clusterID(t *testing.T, c config.Config) string {
 	t.Helper()
 	r, _, err := datadir.ReadRecord(c.Dir)
 	if err != nil || r.Cluster == "" {
@@ -52,7 +53,7 @@ func clusterID(t *testing.T, c Config) string {
 
 // startClusterWithWipedMember starts a cluster with the voter n2 and a non-voter. It then stops the non-voter and
 // deletes its data directory. The first result is the non-voter's configuration, changed to use --init.
-func startClusterWithWipedMember(t *testing.T) (lost, n2 Config, log *rig.Output, stop func() error) {
+func startClusterWithWipedMember(t *testing.T) (lost, n2 config.Config, log *rig.Output, stop func() error) {
 	t.Helper()
 	n2 = newBootstrapConfig(t, "n2")
 	n2.Metrics = ports.FreeAddr(t)
@@ -187,13 +188,13 @@ func TestClusterMemberOnlyWarnsIfJoinAddressIsInAnotherCluster(t *testing.T) {
 	startAndWait(t, other)
 	n1, n2, stop := startTwoNodeCluster(t)
 	stop()
-	wantWarnAndServe := func(nodes ...Config) {
+	wantWarnAndServe := func(nodes ...config.Config) {
 		t.Helper()
 		var logs []*rig.Output
 		var stops []func() error
 		for _, c := range nodes {
 			log := new(rig.Output)
-			_, stop := startNode(t, Config{Dir: c.Dir, Join: other.Peer, Stderr: log})
+			_, stop := startNode(t, config.Config{Dir: c.Dir, Join: other.Peer, Stderr: log})
 			logs, stops = append(logs, log), append(stops, stop)
 		}
 		for i, c := range nodes {

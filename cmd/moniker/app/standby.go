@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
 	"moniker/cmd/moniker/node/nodelog"
 	"moniker/fsm"
+	"moniker/sshfront"
 )
 
 const (
@@ -96,6 +96,6 @@ func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *datadir.Folder
 }
 
 // rejectAdminCommand answers any admin command with an error that explains what the node is waiting for.
-func (s *standbyNode) rejectAdminCommand(_ context.Context, r admin.Request, _ func(string)) (exit int) {
+func (s *standbyNode) rejectAdminCommand(_ context.Context, r sshfront.AdminRequest, _ func(string)) (exit int) {
 	return cli.Print(r.Stderr, &cli.Error{Exit: cli.NoLeader, What: s.name + " is in no cluster yet.", Do: s.Awaits()})
 }

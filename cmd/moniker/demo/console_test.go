@@ -18,6 +18,7 @@ import (
 
 	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/demo"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/long"
@@ -163,7 +164,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	// The admin command must not use n1. Although n1 is the demo's first node, it is partitioned from the leader.
 	var out, errs bytes.Buffer
 	change := []string{"admin", "--dir", dir, "setting", "set", "lease.grace", "9m"}
-	if exit := app.Main(t.Context(), change, app.Streams{Out: &out, Err: &errs}); exit != 0 || errs.Len() > 0 {
+	if exit := app.Main(t.Context(), change, cmdio.Streams{Out: &out, Err: &errs}); exit != 0 || errs.Len() > 0 {
 		t.Errorf("exit %d, %s%s", exit, out.String(), errs.String())
 	}
 

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 )
 
 // roleVariable is the environment variable that selects what the test binary runs when a test starts it as a child
@@ -79,7 +79,7 @@ func runFakeNode(args []string) error {
 }
 
 // fakeAdminHandler writes canned responses to the admin commands that the demo sends.
-func fakeAdminHandler(_ context.Context, r admin.Request, _ func(string)) int {
+func fakeAdminHandler(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 	switch line := strings.Join(r.Args, " "); line {
 	case "status --json":
 		io.WriteString(r.Stdout, `{"leader":"n1","quorum":true,"nodes":[{"name":"n1","voter":true,"reachable":true},{"name":"n2","voter":true,"reachable":true},{"name":"n3","voter":true,"reachable":true}]}`)

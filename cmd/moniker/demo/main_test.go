@@ -9,6 +9,7 @@ import (
 
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/demo"
 )
 
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) {
 	case "moniker":
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		context.AfterFunc(ctx, stop)
-		os.Exit(app.Main(ctx, os.Args[1:], app.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
+		os.Exit(app.Main(ctx, os.Args[1:], cmdio.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
 	os.Exit(m.Run())
 }

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"moniker/cmd/moniker/admin"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 )
 
@@ -25,7 +25,7 @@ func TestDemoOpensItselfUnlessUserHasChosen(t *testing.T) {
 		var opened atomic.Bool
 		d := &demo{Config: Config{Dir: t.TempDir()}}
 		d.plan.Nodes = []nodeSpec{{Name: "n1"}}
-		cmdtest.StartFakeNode(t, d.Dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.StartFakeNode(t, d.Dir, "n1", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 			switch strings.Join(r.Args, " ") {
 			case "setting get allowlist --json":
 				io.WriteString(r.Stdout, c.allowlist)

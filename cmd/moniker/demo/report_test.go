@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 )
 
 // The fake node answers reads immediately, but fails status requests until it has served a read.
@@ -27,7 +27,7 @@ func TestFailoverTimeIsMeasuredWithReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	var reads atomic.Int64
-	run := func(ctx context.Context, r admin.Request, _ func(string)) int {
+	run := func(ctx context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		if r.Args[0] != "status" {
 			reads.Add(1)
 			return 0

@@ -32,6 +32,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/chaos/autopsy"
 	"moniker/test/chaos/relay"
 	"moniker/test/chaos/resolver"
@@ -49,7 +50,7 @@ func main() {
 }
 
 func serve(ctx context.Context) int {
-	c := app.Config{Stdout: os.Stdout}
+	c := config.Config{Stdout: os.Stdout}
 	token, at := "", uint64(0)
 	flag.StringVar(&c.Dir, "dir", "", "the node's folder")
 	flag.StringVar(&c.Name, "name", "", "its name")
@@ -65,7 +66,7 @@ func serve(ctx context.Context) int {
 		return printStoredState(c.Dir, at)
 	}
 	var err error
-	if c.Token, err = app.Token(token, "", os.ReadFile); err != nil {
+	if c.Token, err = config.NewTokenLoader(token, "", os.ReadFile); err != nil {
 		return cli.Print(os.Stderr, err)
 	}
 	c.Clock = &skewedClock{Clock: cluster.SystemClock(), path: os.Getenv("MONIKER_CHAOS_CLOCK")}

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/admin/socket"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 )
 
 // Secret is a valid cluster secret.
@@ -55,7 +55,7 @@ func WantJSONLog(t *testing.T, text string, messages ...string) {
 
 // StartFakeNode creates the data directory dir/name and serves its admin socket with the given handler until the test
 // ends.
-func StartFakeNode(t *testing.T, dir, name string, run func(context.Context, admin.Request, func(string)) int) {
+func StartFakeNode(t *testing.T, dir, name string, run func(context.Context, sshfront.AdminRequest, func(string)) int) {
 	t.Helper()
 	f, err := datadir.Open(filepath.Join(dir, name), datadir.Node)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 )
 
@@ -23,7 +24,7 @@ import (
 // directory to pass as --dir.
 func startBackupNode(t *testing.T, exit int) string {
 	dir := t.TempDir()
-	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		if len(r.Args) < 2 || !slices.Equal(r.Args[:2], []string{"backup", admin.Confirm}) {
 			t.Errorf("the arguments are %q", r.Args)
 		}
@@ -80,7 +81,7 @@ func TestSIGHUPLeavesNoPartialBackup(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // ensures that SIGHUP is not ignored, even under nohup
 	defer signal.Reset(syscall.SIGHUP)
 	dir, to := t.TempDir(), t.TempDir()
-	cmdtest.StartFakeNode(t, dir, "n1", func(ctx context.Context, _ admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n1", func(ctx context.Context, _ sshfront.AdminRequest, _ func(string)) int {
 		self, _ := os.FindProcess(os.Getpid())
 		self.Signal(syscall.SIGHUP)
 		select {

@@ -21,6 +21,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/config"
+	"moniker/sshfront"
 )
 
 // Command returns the `moniker admin` command. It forwards its arguments to a running node, which parses them. Only
@@ -38,7 +39,7 @@ func Command(s cmdio.Streams, exit *int) *cobra.Command {
 				return err
 			}
 			if wantsHelp(args) {
-				*exit = admin.Help(cmd.Context(), admin.Request{Args: rawArgs, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
+				*exit = admin.Help(cmd.Context(), sshfront.AdminRequest{Args: rawArgs, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
 			warnOfRepeatedClientOptions(rawArgs, s)

@@ -12,9 +12,9 @@ import (
 
 	"github.com/creack/pty"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/cli/cmdio"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 )
 
@@ -26,13 +26,13 @@ func TestCallIsNotRetriedAfterReadingStdin(t *testing.T) {
 		out   string
 	}{{false, cli.Done, "n2"}, {true, cli.NoLeader, ""}} {
 		dir := t.TempDir()
-		cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 			if c.reads {
 				io.ReadFull(r.Stdin, make([]byte, 2))
 			}
 			return cli.NoLeader
 		})
-		cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 			io.WriteString(r.Stdout, "n2")
 			return cli.Done
 		})

@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/archival"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 )
 
@@ -66,7 +67,7 @@ func assertReplacement(t *testing.T, earlier, next, refusal string) {
 	if err := os.WriteFile(file, []byte(earlier), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n1", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		io.WriteString(r.Stdout, next)
 		answer, _ := io.ReadAll(r.Stdin) // the node makes a sentence of a reason
 		if (string(answer) == admin.Saved) != (refusal == "") || bytes.HasSuffix(answer, []byte(".")) {

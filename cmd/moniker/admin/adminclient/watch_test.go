@@ -11,18 +11,18 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 	"moniker/test/support/cmdtest"
 	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
 // stoppingNodeHandler returns an admin handler that responds like a node that is shutting down.
-func stoppingNodeHandler(name string) func(context.Context, admin.Request, func(string)) int {
-	return func(_ context.Context, r admin.Request, stopping func(string)) int {
+func stoppingNodeHandler(name string) func(context.Context, sshfront.AdminRequest, func(string)) int {
+	return func(_ context.Context, r sshfront.AdminRequest, stopping func(string)) int {
 		fmt.Fprintf(r.Stderr, "1 event skipped\n")
 		fmt.Fprintf(r.Stdout, "from %s: %s\n", name, strings.Join(r.Args, " "))
 		stopping(name)
@@ -37,7 +37,7 @@ func TestWatchFailsOverToAnotherNode(t *testing.T) {
 	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
 	}
-	cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
 		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
 	})
@@ -98,7 +98,7 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 	dir := rig.SocketDir(t)
 	startDyingNode(t, dir, "")
 	ctx, cancel := context.WithCancel(t.Context())
-	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
 		cancel() // simulates Ctrl-C
 		<-ctx.Done()

@@ -9,15 +9,15 @@ import (
 	"path/filepath"
 	"testing"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
 // promptingHandler asks a question if the client supports prompts, and prints the answer.
-func promptingHandler(ctx context.Context, r admin.Request, _ func(string)) int {
+func promptingHandler(ctx context.Context, r sshfront.AdminRequest, _ func(string)) int {
 	if r.Ask != nil {
 		answer, _ := r.Ask(ctx, "sure?")
 		fmt.Fprint(r.Stdout, answer)

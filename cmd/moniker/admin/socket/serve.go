@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 	"moniker/transport"
 	"moniker/transport/accept"
 )
@@ -27,7 +27,7 @@ const (
 // Server serves admin calls on a node's local socket.
 type Server struct {
 	// Run executes a call. It invokes the stopping callback if the call ends because the node is shutting down.
-	Run   func(ctx context.Context, r admin.Request, stopping func(node string)) (exit int)
+	Run   func(ctx context.Context, r sshfront.AdminRequest, stopping func(node string)) (exit int)
 	Ready <-chan struct{} // closed when the node serves users
 }
 
@@ -145,7 +145,7 @@ func (s Server) serveConn(ctx context.Context, conn clientConn) {
 		if datadir.Strict(payload, &call) != nil {
 			return
 		}
-		r := admin.Request{
+		r := sshfront.AdminRequest{
 			UID: conn.uid, User: lookupUsername(conn.uid), Args: call.Args, Stdin: input, Stdout: outputStream{out, kindOut},
 			Stderr: outputStream{out, kindErr}, Width: call.Width, Color: call.Color,
 		}

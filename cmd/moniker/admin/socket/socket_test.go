@@ -16,9 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/sshfront"
 	"moniker/test/support/rig"
 	"moniker/transport"
 )
@@ -59,7 +59,7 @@ func dial(t *testing.T, dir string) net.Conn {
 
 // echoHandler prints the fields of the request. For the command "cat", it copies standard input to standard output
 // instead.
-func echoHandler(_ context.Context, r admin.Request, _ func(string)) int {
+func echoHandler(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 	if len(r.Args) > 0 && r.Args[0] == "cat" {
 		io.Copy(r.Stdout, r.Stdin)
 		return 0
@@ -88,8 +88,8 @@ func TestRequestIdentifiesCallingOSUser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := make(chan admin.Request, 1)
-	startServer(t, dir, Server{Run: func(_ context.Context, r admin.Request, _ func(string)) int { got <- r; return 0 }})
+	got := make(chan sshfront.AdminRequest, 1)
+	startServer(t, dir, Server{Run: func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int { got <- r; return 0 }})
 	if _, err := Do(t.Context(), dial(t, dir), Call{}, Streams{Out: io.Discard, Err: io.Discard}); err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func serveOverPipe(t *testing.T, ctx context.Context, slotsFull bool) (here net.
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		Server{Run: func(_ context.Context, r admin.Request, _ func(string)) int {
+		Server{Run: func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
 			io.WriteString(r.Stdout, "one\n")
 			io.WriteString(r.Stdout, "two\n")
 			return 3
@@ -334,7 +334,7 @@ func TestAwaitReadyBlocksUntilNodeIsReady(t *testing.T) {
 func TestClosedConnectionCancelsCall(t *testing.T) {
 	dir := t.TempDir()
 	began, ended := make(chan struct{}), make(chan struct{})
-	startServer(t, dir, Server{Run: func(ctx context.Context, _ admin.Request, _ func(string)) int {
+	startServer(t, dir, Server{Run: func(ctx context.Context, _ sshfront.AdminRequest, _ func(string)) int {
 		close(began)
 		<-ctx.Done()
 		close(ended)

@@ -15,6 +15,7 @@ import (
 
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/client/irc"
 	"moniker/sshfront/bot/client"
 	"moniker/test/support/long"
@@ -45,7 +46,7 @@ func startNodeByDefault(t *testing.T) *testNode {
 	t.Parallel()
 	n := &testNode{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}
-	n.runInBackground(func(ctx context.Context) { app.Main(ctx, args, app.Streams{Out: io.Discard, Err: io.Discard}) })
+	n.runInBackground(func(ctx context.Context) { app.Main(ctx, args, cmdio.Streams{Out: io.Discard, Err: io.Discard}) })
 	n.runAdmin("setting", "set", "allowlist", "0")
 	n.runAdmin("setting", "set", "rate.burst", "5000")
 	n.runAdmin("setting", "set", "lease.grace", "0s", "--yes")
@@ -66,7 +67,7 @@ func (n *testNode) runAdmin(args ...string) {
 	var out rig.Output
 	exit, args := 0, slices.Concat([]string{"admin", "--dir", n.dir}, args)
 	rig.WaitUntil(testTimeout, func() bool {
-		exit = app.Main(n.Context(), args, app.Streams{Out: &out, Err: &out})
+		exit = app.Main(n.Context(), args, cmdio.Streams{Out: &out, Err: &out})
 		return exit == cli.Done || exit == cli.Usage // the node may still be starting
 	})
 	if exit != cli.Done {
@@ -141,7 +142,7 @@ func (n *testNode) takeNick(keyOwner, nick string) *ircClient {
 	n.Helper()
 	rig.Eventually(n.T, testTimeout, nick+" is free", func() bool {
 		var out rig.Output
-		exit := app.Main(n.Context(), []string{"admin", "--dir", n.dir, "nick", "list"}, app.Streams{Out: &out, Err: &out})
+		exit := app.Main(n.Context(), []string{"admin", "--dir", n.dir, "nick", "list"}, cmdio.Streams{Out: &out, Err: &out})
 		return exit == cli.Done && !strings.Contains(out.String(), "\n"+nick+" ")
 	})
 	return n.connect(keyOwner, nick)
