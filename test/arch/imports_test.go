@@ -55,7 +55,6 @@ func TestImportsRespectLayers(t *testing.T) {
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/support/ports"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/sim"`))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a.go", `import "moniker/test/support/fakecluster"`))
-	assertRejects(t, r, "cmd may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/bridgetest"`))
 	assertRejects(t, r, "cmd may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/cmdtest"`))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/cmd/moniker/client/bridge"`))
 	assertRejects(t, r, "may import the rig", exampleFile("test/support/rig/a.go", `import "moniker/fsm"`))

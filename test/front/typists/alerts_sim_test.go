@@ -16,7 +16,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat/host"
-	"moniker/test/support/bridgetest"
 	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
 )
@@ -63,7 +62,7 @@ func newAlertSim(w *simulation, cases map[alertCase]int) *alertSim {
 		},
 	}
 	d.running.Go(func() {
-		err := bridgetest.ServeWebhook(d.t.Context(), config, l, "secret", alertRooms...)
+		err := fronttest.ServeWebhook(d.t.Context(), config, l, "secret", alertRooms...)
 		if d.t.Context().Err() == nil {
 			d.t.Errorf("the webhook has ended: %v", err)
 		}

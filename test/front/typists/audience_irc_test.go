@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing/synctest"
 
+	"moniker/cmd/moniker/client/irc"
 	"moniker/sshfront/bot/client"
-	"moniker/test/support/bridgetest"
 	"moniker/test/support/fake"
 )
 
@@ -69,7 +69,7 @@ func (d *simulation) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	d.running.Go(func() {
 		defer l.Close()
 		if conn, err := l.Accept(); err == nil {
-			_ = bridgetest.ServeIRC(d.t.Context(), cluster, conn) // the error is ignored, because the test reports lost texts if the bridge exits early
+			_ = (&irc.Server{Cluster: cluster}).ServeConn(d.t.Context(), conn) // the error is ignored, because the test reports lost texts if the bridge exits early
 		}
 	})
 	conn, err := l.Dial(netip.MustParseAddr("127.0.0.1"))

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/cmd/moniker/client/irc"
 	"moniker/sshfront/bot/client"
-	"moniker/test/support/bridgetest"
 	"moniker/test/support/fake"
 )
 
@@ -51,7 +51,7 @@ func (v *Client) runBridge(c *ssh.Client, serve func(client.Config) error) {
 func (v *Client) connectIRC(c *ssh.Client) {
 	lines, input := io.Pipe()
 	v.runBridge(c, func(config client.Config) error {
-		return bridgetest.ServeIRC(v.Context(), config, struct {
+		return (&irc.Server{Cluster: config}).ServeConn(v.Context(), struct {
 			io.ReadCloser
 			io.Writer
 		}{lines, &v.Out})
@@ -68,7 +68,7 @@ func (v *Client) connectWebhook(c *ssh.Client) {
 		room = "#ops"
 	}
 	v.runBridge(c, func(config client.Config) error {
-		return bridgetest.ServeWebhook(v.Context(), config, l, "secret", room)
+		return ServeWebhook(v.Context(), config, l, "secret", room)
 	})
 	sender := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,

@@ -1,7 +1,4 @@
-// Package bridgetest runs the IRC bridge and the webhook on connections that a test provides, in real or virtual
-// time. The tests of the front end use it to combine the bridges with the fake cluster. They cannot import the
-// bridges directly, because the bridges are internal to cmd/moniker. Only tests may import this package.
-package bridgetest
+package fronttest
 
 import (
 	"context"
@@ -9,17 +6,9 @@ import (
 	"net"
 	"sync"
 
-	"moniker/cmd/moniker/client/irc"
 	"moniker/cmd/moniker/client/webhook"
 	"moniker/sshfront/bot/client"
 )
-
-// ServeIRC serves one IRC client, without requiring a password, until conn ends or ctx is done. It closes conn. It
-// returns the reason why the cluster ended or refused the session.
-func ServeIRC(ctx context.Context, cluster client.Config, conn io.ReadWriteCloser) error {
-	srv := &irc.Server{Cluster: cluster}
-	return srv.ServeConn(ctx, conn)
-}
 
 // ServeWebhook handles HTTP posts to the path /<secret> until ctx is done or the bot's session ends. It closes l.
 // Room names must include the "#", and the first room is the default. The bot joins none of the rooms, so that the
