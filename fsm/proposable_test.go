@@ -58,7 +58,7 @@ func fieldLines(t *testing.T, empty Command) (lines []goldenLine) {
 			return value.Interface().(Command)
 		}
 		wantRoundTrip(t, withSize(1))
-		text := fmt.Sprint("field ", path, " ", field.Kind())
+		text := fmt.Sprint("field ", goldenLabel(path), " ", field.Kind())
 		if field.Kind() == reflect.String || field.Kind() == reflect.Slice {
 			lines = append(lines, lengthLines(text, withSize)...)
 		} else {
