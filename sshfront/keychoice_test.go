@@ -157,7 +157,7 @@ func registerByCertificate(h *fronttest.Server, user string) (ssh.Signer, id.Fin
 	h.T.Helper()
 	cert, fingerprint := newCertSigner(h.T, testkey.Signer(user))
 	seat := h.Cluster.N1.Open(fingerprint.Own(), fingerprint, func() {})
-	if a, err := seat.Take(context.Background(), fake.Name(user)); err != nil || a.Code != fsm.OK {
+	if a, err := seat.Claim(context.Background(), fake.Name(user)); err != nil || a.Code != fsm.OK {
 		h.T.Fatal(a, err)
 	}
 	_, err := seat.Leave(context.Background(), fsm.LinkLost)

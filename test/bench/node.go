@@ -216,7 +216,7 @@ func (l *loadGenerator) handleAddMember(args string) (float64, error) {
 func (l *loadGenerator) claimNick() (*cluster.Seat, error) {
 	name := fmt.Sprint(l.prefix, l.identities.Add(1))
 	seat := l.node.Open(id.Identity("SHA256:"+name), "", func() {})
-	return seat, checkAccepted(seat.Take(context.Background(), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}))
+	return seat, checkAccepted(seat.Claim(context.Background(), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}))
 }
 
 // post posts a message in the lobby and waits until it is accepted.

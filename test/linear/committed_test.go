@@ -26,7 +26,7 @@ func TestRestartedLeaderAppliesOnlyCommittedEntries(t *testing.T) {
 		seat := old.Open("SHA256:alice", "", func() {})
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if a, err := seat.Take(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
+		if a, err := seat.Claim(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
 			t.Fatal(a, err)
 		}
 		pause(2 * time.Second)

@@ -132,7 +132,7 @@ func (s *recordingSeat) claim(name string, timeout time.Duration) bool {
 	s.mu.Unlock()
 	s.w.rec.begin(op)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	a, err := s.seat.Take(ctx, sim.Nick(name))
+	a, err := s.seat.Claim(ctx, sim.Nick(name))
 	cancel()
 	clock := s.proc.clusterTime()
 	h := s.seat.Holds()

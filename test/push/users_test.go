@@ -73,7 +73,7 @@ func (c *chat) visit(u *user, f func(*cluster.Seat)) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	seat := c.nodes.awaitLeader().Open(u.identity(), "", func() {})
-	c.mustSucceed(seat.Take(ctx, sim.Nick(u.nick)))
+	c.mustSucceed(seat.Claim(ctx, sim.Nick(u.nick)))
 	f(seat)
 	c.mustSucceed(seat.Leave(ctx, fsm.LinkLost))
 }

@@ -22,7 +22,7 @@ func attachAlice(t *testing.T, n *sim.Node) *cluster.Seat {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	seat := n.Open(alice, "", func() {})
-	if a, err := seat.Take(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
+	if a, err := seat.Claim(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
 		t.Fatalf("%v, %v", a.Code, err)
 	}
 	return seat

@@ -24,7 +24,7 @@ func claimNick(t *testing.T, n *Node, identity id.Identity, name string) (*clust
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	seat := n.Open(identity, "", func() {})
-	a, err := seat.Take(ctx, Nick(name))
+	a, err := seat.Claim(ctx, Nick(name))
 	if err != nil {
 		t.Fatalf("%s wanted %s through %s: %v", identity, name, n.Name, err)
 	}

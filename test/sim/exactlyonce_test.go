@@ -270,7 +270,7 @@ func TestSnapshotInstallNotifiesClientOfEndedSession(t *testing.T) {
 		seat := away.Open(alice, "", func() { woken <- struct{}{} })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if a, err := seat.Take(ctx, Nick("alice")); err != nil || a.Code != fsm.OK {
+		if a, err := seat.Claim(ctx, Nick("alice")); err != nil || a.Code != fsm.OK {
 			t.Fatalf("%+v, %v", a, err)
 		}
 		talker, _ := mustClaimNick(t, leader, mallory, "mallory")

@@ -368,7 +368,7 @@ func checkState(n *Node, history []string) error {
 func checkNickIsRefused(n *Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	a, err := n.Open(mallory, "", func() {}).Take(ctx, Nick(registeredNick))
+	a, err := n.Open(mallory, "", func() {}).Claim(ctx, Nick(registeredNick))
 	if err == nil && a.Code == fsm.OK {
 		return fmt.Errorf("%s gives the registered nickname to a second user", n.Name)
 	}
@@ -380,7 +380,7 @@ func postAsNewUser(n *Node, word string, history *[]string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	seat := n.Open(id.Identity("SHA256:"+word), "", func() {})
-	if err := refusalOrError(seat.Take(ctx, Nick(word))); err != nil {
+	if err := refusalOrError(seat.Claim(ctx, Nick(word))); err != nil {
 		return fmt.Errorf("%s admits no user: %w", n.Name, err)
 	}
 	var r commandResult

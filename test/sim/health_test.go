@@ -60,7 +60,7 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 			wake := make(chan struct{}, 1)
 			seat := away.Open(id.Identity("SHA256:"+string(rune('a'+i))), "", func() { notifyNonBlocking(wake) })
 			if i%2 == 0 { // the other seats have no nickname
-				if a, err := seat.Take(t.Context(), Nick("name"+string(rune('a'+i)))); err != nil || a.Code != fsm.OK {
+				if a, err := seat.Claim(t.Context(), Nick("name"+string(rune('a'+i)))); err != nil || a.Code != fsm.OK {
 					t.Fatal(a, err)
 				}
 			}

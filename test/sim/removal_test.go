@@ -172,7 +172,7 @@ func TestRemovedVoterKeepsVotingWhileNeededForQuorum(t *testing.T) {
 						t.Error("the removed one leads")
 					}
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-					if _, err := removed.Open(mallory, "", func() {}).Take(ctx, Nick("mallory")); err == nil {
+					if _, err := removed.Open(mallory, "", func() {}).Claim(ctx, Nick("mallory")); err == nil {
 						t.Error("the removed one serves")
 					}
 					cancel()

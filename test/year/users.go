@@ -120,7 +120,7 @@ func (y *simulation) claimNick(v *connection, name string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	from := appliedIndex(v.node)
-	a, err := v.seat.Take(ctx, sim.Nick(name))
+	a, err := v.seat.Claim(ctx, sim.Nick(name))
 	to := appliedIndex(v.node)
 	switch {
 	case err != nil:

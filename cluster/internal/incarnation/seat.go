@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/lease"
 )
 
-// Seat represents one user connection in the cluster. The user claims a nickname with Take and releases it with
+// Seat represents one user connection in the cluster. The user claims a nickname with Claim and releases it with
 // Leave. When the node's incarnation ends, the seat claims its nickname again under the next incarnation. Its methods
 // are safe for concurrent use.
 type Seat struct {
@@ -41,7 +41,7 @@ type Holding struct {
 	Refused  *fsm.Answer // the refusal, if reattaching under a new incarnation failed or the state machine ended the session
 }
 
-// From records the user's remote address. It must be called before the first Take.
+// From records the user's remote address. It must be called before the first Claim.
 func (s *Seat) From(address string) {
 	s.mu.Lock()
 	s.remoteAddr = address
@@ -49,15 +49,15 @@ func (s *Seat) From(address string) {
 }
 
 // ForCommand marks the seat as serving an exec command, so that its session is not announced to other users. It must
-// be called before Take.
+// be called before Claim.
 func (s *Seat) ForCommand() { s.setPurpose(fsm.ForCommand) }
 
 // ForBot marks the seat as serving a bot. Such a session never evicts one of the user's terminal sessions. ForBot
-// must be called before Take.
+// must be called before Claim.
 func (s *Seat) ForBot() { s.setPurpose(fsm.ForBot) }
 
 // ForPipe marks the seat as serving piped input without a terminal. Such a session never evicts one of the user's
-// terminal sessions. ForPipe must be called before Take.
+// terminal sessions. ForPipe must be called before Claim.
 func (s *Seat) ForPipe() { s.setPurpose(fsm.ForPipe) }
 
 func (s *Seat) setPurpose(p fsm.Purpose) {
@@ -73,10 +73,10 @@ func (s *Seat) Holds() Holding {
 	return s.holding
 }
 
-// Take claims a nickname and waits until the claim is committed. A refusal by the state machine is returned as an
+// Claim claims a nickname and waits until the claim is committed. A refusal by the state machine is returned as an
 // Answer, not as an error. ErrUnsent, ErrNoLeader and ErrBusy mean that nothing was changed. ErrUnknown means that
 // ctx ended or the node stopped first, so the claim may or may not have been granted.
-func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+func (s *Seat) Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	for {
 		if err := s.awaitSession(ctx); err != nil {
 			return fsm.Answer{}, err

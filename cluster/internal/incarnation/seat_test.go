@@ -39,7 +39,7 @@ func claimAndApply(t *testing.T, n *testNode, s *Seat, name string) (a fsm.Answe
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		a, err = s.Take(t.Context(), fake.Nick(name))
+		a, err = s.Claim(t.Context(), fake.Nick(name))
 	}()
 	for {
 		synctest.Wait()
@@ -109,7 +109,7 @@ func TestRefusedClaimKeepsPreviousNickname(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			a, err = s.Take(t.Context(), fake.Nick("mallory"))
+			a, err = s.Claim(t.Context(), fake.Nick("mallory"))
 		}()
 		synctest.Wait()
 		n.renewer.registerOrRenew(t.Context())
@@ -132,7 +132,7 @@ func TestRefusedClaimKeepsPreviousNickname(t *testing.T) {
 	})
 }
 
-// If the caller of Take stops waiting, the claim is still in flight. The next Take waits until that claim is
+// If the caller of Claim stops waiting, the claim is still in flight. The next Claim waits until that claim is
 // answered.
 func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 		ctx, cancel := contextWithCancel(t)
 		claimErr := make(chan error, 1)
 		go func() {
-			_, err := s.Take(ctx, fake.Nick("alice"))
+			_, err := s.Claim(ctx, fake.Nick("alice"))
 			claimErr <- err
 		}()
 		synctest.Wait()
@@ -169,7 +169,7 @@ func TestDetachIsTheLastCommandOfASession(t *testing.T) {
 		s := n.seats.Open(alice, "", func() {})
 		var wg sync.WaitGroup
 		ctx, cancel := contextWithCancel(t)
-		wg.Go(func() { _, _ = s.Take(ctx, fake.Nick("alice")) })
+		wg.Go(func() { _, _ = s.Claim(ctx, fake.Nick("alice")) })
 		wg.Go(func() {
 			cancel()
 			_, _ = s.Leave(ctx, fsm.LinkLost)
@@ -239,7 +239,7 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 		if a, err := s.Leave(ctx, fsm.GaveUp); err != nil || a.Code != fsm.NoSession {
 			t.Errorf("leaving again: %+v, %v", a, err)
 		}
-		if _, err := s.Take(t.Context(), fake.Nick("alice")); !errors.Is(err, base.ErrUnsent) {
+		if _, err := s.Claim(t.Context(), fake.Nick("alice")); !errors.Is(err, base.ErrUnsent) {
 			t.Errorf("taking after leaving: %v", err)
 		}
 		never := n.seats.Open(mallory, "", func() {})

@@ -116,7 +116,7 @@ func (a *Attachment) SetName(n lease.Nick) {
 // The goroutine that owns the attachment must then pass the answer to RecordClaim.
 func (a *Attachment) PrepareClaim(n lease.Nick) func(context.Context) (fsm.Answer, error) {
 	seat := a.Seat()
-	return func(ctx context.Context) (fsm.Answer, error) { return seat.Take(ctx, n) }
+	return func(ctx context.Context) (fsm.Answer, error) { return seat.Claim(ctx, n) }
 }
 
 // RecordClaim records whether the claim made through PrepareClaim was granted. After a successful login it blocks

@@ -76,19 +76,19 @@ type Feed interface {
 
 // Seat is a node's local handle for a session. It holds a nickname or can claim one.
 type Seat interface {
-	// From records the user's network address, which operators can see. It must be called before the first Take.
+	// From records the user's network address, which operators can see. It must be called before the first Claim.
 	From(address string)
 	// ForCommand marks the seat as belonging to an exec command, so that its login is not announced. It must be
-	// called before Take.
+	// called before Claim.
 	ForCommand()
-	// Take claims a nickname. It proposes fsm.Attach for the seat's first nickname and fsm.Claim for later ones, and
+	// Claim claims a nickname. It proposes fsm.Attach for the seat's first nickname and fsm.Claim for later ones, and
 	// waits for the answer until ctx ends.
-	Take(ctx context.Context, n lease.Nick) (fsm.Answer, error)
+	Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error)
 	// Do calls build with the seat's session and fencing token, and proposes the resulting command. Commands are
 	// proposed in call order. done is called once, either before Do returns or on a goroutine of the node, and must
 	// not block.
 	Do(build func(s id.Session, token id.Token) fsm.Command, done func(fsm.Answer, error))
-	// Leave ends the seat. ctx only limits the wait for the answer. Nothing is proposed if Take
+	// Leave ends the seat. ctx only limits the wait for the answer. Nothing is proposed if Claim
 	// was never called, or if the seat has ended already.
 	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
 	// Holds returns the seat's current session, nickname and fencing token.

@@ -38,7 +38,7 @@ type Limits struct {
 	Handshake time.Duration // timeout for the SSH handshake; default 2 min, to allow for typing a passphrase
 	Idle      time.Duration // timeout for a connection without a session; default 1 day, for connection sharing
 	Login     time.Duration // timeout for choosing a free nickname; default 60 s
-	Commit    time.Duration // timeout for the answer to Seat.Take or Seat.Leave; default 10 s
+	Commit    time.Duration // timeout for the answer to Seat.Claim or Seat.Leave; default 10 s
 	Stall     time.Duration // timeout after which a blocked write closes the connection; default 30 s
 	Goodbye   time.Duration // timeout for notifying and detaching users at shutdown; default 3 s
 	Gather    time.Duration // window in which joins and leaves are merged into one line; default 1 min

@@ -10,7 +10,7 @@
 //     place that it was typed for.
 //   - No session waits for another one. Each has its own goroutines, its own cursor in the feed
 //     of events and a bounded buffer.
-//   - Every nickname claim (host.Seat.Take) is followed by host.Seat.Leave when the session ends, for whatever reason.
+//   - Every nickname claim (host.Seat.Claim) is followed by host.Seat.Leave when the session ends, for whatever reason.
 //
 // # Components
 //

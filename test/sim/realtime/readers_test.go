@@ -23,7 +23,7 @@ func TestReadLockOnLeaderDoesNotBlockOtherNodes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	seat := other.Open("SHA256:alice", "", func() {})
-	if a, err := seat.Take(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
+	if a, err := seat.Claim(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
 		t.Fatalf("alice did not get the name: %+v, %v", a, err)
 	}
 	leader.View(func(*fsm.State) {

@@ -48,8 +48,8 @@ func (s *Seat) Holds() host.Holding {
 	return s.holding
 }
 
-// Take claims a nickname, and attaches the session if it is not attached yet.
-func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+// Claim claims a nickname, and attaches the session if it is not attached yet.
+func (s *Seat) Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	s.Mu.Lock()
 	h := s.holding
 	s.proposed = true
@@ -68,7 +68,7 @@ func (s *Seat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 			}
 			s.Mu.Unlock()
 			answer <- a
-			s.Wake() // wake the session, because the caller of Take may have stopped waiting for the result
+			s.Wake() // wake the session, because the caller of Claim may have stopped waiting for the result
 		})
 	})
 	select {

@@ -42,8 +42,8 @@ func (c clusterAdapter) Feed() host.Feed { return c.Node.Feed() }
 
 type seatAdapter struct{ *cluster.Seat }
 
-func (s seatAdapter) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
-	a, err := s.Seat.Take(ctx, n)
+func (s seatAdapter) Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+	a, err := s.Seat.Claim(ctx, n)
 	return a, toHostError(err)
 }
 

@@ -106,7 +106,7 @@ func (w *Writer) ensureSession(fallback *cluster.Node) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	w.node, w.seat = fallback, fallback.Open(w.who, "", func() {})
-	if a, err := w.seat.Take(ctx, sim.Nick(w.name)); err != nil || a.Code != fsm.OK {
+	if a, err := w.seat.Claim(ctx, sim.Nick(w.name)); err != nil || a.Code != fsm.OK {
 		w.Leave()
 		return false
 	}
