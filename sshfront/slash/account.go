@@ -117,7 +117,7 @@ func runNick(c Call) Outcome {
 	if err := c.ConfirmNickIsNotKeyCode(n); err != nil {
 		return c.errorOutcome(err)
 	}
-	return Outcome{Take: &n}
+	return Outcome{ClaimNick: &n}
 }
 
 // isAutoRegistrationEnabled reports whether the cluster registers nicknames at login.

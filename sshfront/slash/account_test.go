@@ -11,11 +11,11 @@ import (
 func TestNickCommandClaimsNickname(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
-	if got := w.run("alice", "/nick Carla"); got.Take == nil || got.Take.Display != "Carla" || got.Take.Key != "carla" {
+	if got := w.run("alice", "/nick Carla"); got.ClaimNick == nil || got.ClaimNick.Display != "Carla" || got.ClaimNick.Key != "carla" {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/nick", "/nick a b", "/nick root", "/nick " + strings.Repeat("x", 25)} {
-		if got := w.run("alice", line); got.Take != nil || !got.Refused || got.Answer == "" {
+		if got := w.run("alice", line); got.ClaimNick != nil || !got.Refused || got.Answer == "" {
 			t.Errorf("%q: %+v", line, got)
 		}
 	}

@@ -45,7 +45,7 @@ func (w *testCluster) describeOutcome(line string) string {
 	if strings.HasPrefix(out.Warned, "/forget ") { // the confirmation has a random code
 		answer = strings.Replace(answer, out.Warned, "/forget CODE", 1)
 	}
-	return fmt.Sprintf("%T%+[1]v %v %v %v %v %v %v %q", proposed, out.Refused, out.Shown, out.Take, out.Go, out.Focus, out.Quit, answer)
+	return fmt.Sprintf("%T%+[1]v %v %v %v %v %v %v %q", proposed, out.Refused, out.Shown, out.ClaimNick, out.Go, out.Focus, out.Quit, answer)
 }
 
 // wantRefusalsContaining takes a map from an expected text to input lines. It runs each line as alice and checks that

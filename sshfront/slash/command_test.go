@@ -121,7 +121,7 @@ func TestReadOnlyCommandsHaveNoSideEffects(t *testing.T) {
 				continue
 			}
 			got := l.Run(w.newCall("alice"))
-			if got.Command != nil || got.Take != nil || got.Go != "" || got.Focus != 0 || got.Quit || got.Code != "" {
+			if got.Command != nil || got.ClaimNick != nil || got.Go != "" || got.Focus != 0 || got.Quit || got.Code != "" {
 				t.Errorf("%s: %+v", l.Typed, got)
 			}
 		}

@@ -134,7 +134,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			if (i+j)%stride != 0 {
 				continue
 			}
-			if out := w.run("alice", line); !out.Refused || out.Command != nil || out.Take != nil {
+			if out := w.run("alice", line); !out.Refused || out.Command != nil || out.ClaimNick != nil {
 				t.Errorf("%q comes to %+v", line, out)
 			}
 		}

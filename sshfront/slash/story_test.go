@@ -43,8 +43,8 @@ func (s *transcript) enterLine(name, line string) {
 	case out.Quit:
 		s.quit(name)
 		s.printRemark("bob logs out")
-	case out.Take != nil:
-		p.nick = *out.Take
+	case out.ClaimNick != nil:
+		p.nick = *out.ClaimNick
 		a := s.mustApply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: p.nick})
 		p.token = a.Token
 	}

@@ -197,15 +197,15 @@ func (r *lineRunner) runCommand(l slash.Line) {
 		r.lifecycle.finish(endNickReleased)
 	case out.Quit:
 		r.lifecycle.finish(endQuit)
-	case (out.Take != nil || out.Command != nil) && (r.mustHoldInput() || r.queue.Busy()):
+	case (out.ClaimNick != nil || out.Command != nil) && (r.mustHoldInput() || r.queue.Busy()):
 		r.screen.ShowRefusal(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
 		r.places.handleFailedCommand(l)
 	case out.Code != "" && r.queue.Busy():
 		r.screen.ShowRefusal(r.screen.Text("Not done: what was typed before it is still in progress."))
 	case out.Code != "":
 		r.codes.redeem(l, out.Code)
-	case out.Take != nil:
-		r.login.startClaim(l, *out.Take)
+	case out.ClaimNick != nil:
+		r.login.startClaim(l, *out.ClaimNick)
 	case out.Command != nil:
 		r.propose(proposal{line: l, message: l.Says(), Change: out.Change, nextRoom: out.Go, offerScan: out.OfferScan})
 	}
