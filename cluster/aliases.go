@@ -46,9 +46,9 @@ var (
 	ErrRemoved = base.ErrRemoved
 	// ErrHeldBack means that some node does not support the requested feature level yet.
 	ErrHeldBack = base.ErrHeldBack
-	// ErrNotTaken means that a leadership transfer failed because the target is down or did not take over in time.
+	// ErrTransferFailed means that a leadership transfer failed because the target is down or did not take over in time.
 	// Either the old leader continues or another node leads.
-	ErrNotTaken = base.ErrNotTaken
+	ErrTransferFailed = base.ErrTransferFailed
 )
 
 // Errors that Run can return.

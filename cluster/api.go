@@ -127,7 +127,7 @@ func (n *Node) IsOnlyMember() bool { return n.otherClusters.IsOnlyMember() }
 // because commands that the old leader had not committed are resent to the new leader.
 //
 // Lead gives up after 5 s. It returns ErrNoLeader if there was no leader, ErrNotVoter if
-// target cannot lead, and ErrNotTaken if it did not take over.
+// target cannot lead, and ErrTransferFailed if it did not take over.
 func (n *Node) Lead(ctx context.Context, target id.Node) error {
 	return n.handover.TransferLeadership(ctx, target)
 }

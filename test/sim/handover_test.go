@@ -159,7 +159,7 @@ func TestLeadershipTransferReportsFailureReason(t *testing.T) {
 		others[0].Crash()
 		for _, via := range []*Node{leader, others[1], listener} {
 			d, err := transferLeadership(via, others[0])
-			if !errors.Is(err, cluster.ErrNotTaken) || d > 6*time.Second {
+			if !errors.Is(err, cluster.ErrTransferFailed) || d > 6*time.Second {
 				t.Errorf("on %s, to a stopped node: %v after %v", via.Name, err, d)
 			}
 		}
@@ -192,7 +192,7 @@ func TestFailedTransferDoesNotDelayCommandsOrNextTransfer(t *testing.T) {
 		c.must(leader.Inspector().Raft.Barrier(0).Error()) // append an entry that does not show up in the nodes' status reports
 		_, err := transferLeadership(leader, successor)
 		release()
-		if !errors.Is(err, cluster.ErrNotTaken) {
+		if !errors.Is(err, cluster.ErrTransferFailed) {
 			t.Errorf("the handover ends with %v", err)
 		}
 		synctest.Wait()
@@ -225,7 +225,7 @@ func TestTransferToUnreachableNodeDoesNotBlockCluster(t *testing.T) {
 			if gap := time.Since(at); gap > 4*time.Second {
 				t.Errorf("round %d: the next line took %v", i, gap)
 			}
-			if err := <-done; err != nil && !errors.Is(err, cluster.ErrNotTaken) && !errors.Is(err, cluster.ErrNoLeader) {
+			if err := <-done; err != nil && !errors.Is(err, cluster.ErrTransferFailed) && !errors.Is(err, cluster.ErrNoLeader) {
 				t.Errorf("round %d: %v", i, err)
 			}
 			c.Net.HealAll()

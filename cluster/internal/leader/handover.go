@@ -76,8 +76,8 @@ func (h *Handover) TransferLeadership(ctx context.Context, target id.Node) error
 			if led || h.confirmsItIsLeader(ctx, target) {
 				return nil
 			}
-			failure = base.ErrNotTaken // a different node may have won, so retry with the new leader
-		case errors.Is(err, base.ErrNotVoter), errors.Is(err, base.ErrNotTaken):
+			failure = base.ErrTransferFailed // a different node may have won, so retry with the new leader
+		case errors.Is(err, base.ErrNotVoter), errors.Is(err, base.ErrTransferFailed):
 			return err
 		}
 		base.Sleep(ctx, base.RetryInterval)
@@ -111,7 +111,7 @@ func (h *Handover) requestHandover(ctx context.Context, target id.Node) error {
 	case leadNotVoter:
 		return base.ErrNotVoter
 	case leadTransferFailed:
-		return base.ErrNotTaken
+		return base.ErrTransferFailed
 	}
 	return base.ErrNoLeader
 }
@@ -131,7 +131,7 @@ func (h *Handover) serveHandoverRequest(ctx context.Context, target id.Node) byt
 		return leadDone
 	case errors.Is(err, base.ErrNotVoter):
 		return leadNotVoter
-	case errors.Is(err, base.ErrNotTaken):
+	case errors.Is(err, base.ErrTransferFailed):
 		return leadTransferFailed
 	}
 	return leadNoLeader
@@ -188,18 +188,18 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 	}
 	successor, ok := h.chooseSuccessor(ctx, candidates)
 	if !ok {
-		return base.ErrNotTaken
+		return base.ErrTransferFailed
 	}
 
 	quiescing, cancel := h.timing.WithTimeout(ctx, quiesceTimeout)
 	defer cancel()
 	resume, err := b.quiesce(quiescing)
 	if err != nil {
-		return fmt.Errorf("%w: commands in flight did not finish in time", base.ErrNotTaken)
+		return fmt.Errorf("%w: commands in flight did not finish in time", base.ErrTransferFailed)
 	}
 	defer resume()
 	if !base.Retry(quiescing, func() bool { return h.trans.HasStored(successor, b.term, h.view.Raft().LastIndex()) }) {
-		return base.ErrNotTaken
+		return base.ErrTransferFailed
 	}
 	return h.nominate(ctx, successor, b.term)
 }
@@ -210,12 +210,12 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 		return base.ErrNoLeader
 	}
 	if err := h.trans.Nominate(ctx, successor); err != nil {
-		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
+		return fmt.Errorf("%w: %w", base.ErrTransferFailed, err)
 	}
 	ctx, cancel := h.timing.WithTimeout(ctx, deposeTimeout)
 	defer cancel()
 	if !base.Retry(ctx, func() bool { return !h.view.IsLeaderInTerm(term) }) {
-		return base.ErrNotTaken
+		return base.ErrTransferFailed
 	}
 	return nil
 }

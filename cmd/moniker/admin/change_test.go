@@ -93,7 +93,7 @@ func TestNodeLeadCommandRequestsLeadershipTransfer(t *testing.T) {
 		f.leadErr = fmt.Errorf("%w: by raft's word", cluster.ErrNotVoter)
 		expectExactOutput(t, f.run(80, "node lead n2"), 1, "",
 			"moniker: n2 is a non-voter, so it cannot lead.\n  Make it a voter first: moniker admin node promote n2\n")
-		f.leadErr = cluster.ErrNotTaken
+		f.leadErr = cluster.ErrTransferFailed
 		expectExactOutput(t, f.run(80, "node lead n2"), 1, "",
 			"moniker: n2 is down, cannot dial a majority, or did not take over in time.\n  To see the leader: moniker admin status\n")
 		f.leadErr = context.DeadlineExceeded

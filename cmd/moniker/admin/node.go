@@ -334,7 +334,7 @@ func (c *call) runNodeLead(cmd *cobra.Command, args []string) error {
 		return nil
 	case errors.Is(err, cluster.ErrNotVoter):
 		return cli.Failf("Make it a voter first: moniker admin node promote "+name, "%s is a non-voter, so it cannot lead.", name)
-	case errors.Is(err, cluster.ErrNotTaken):
+	case errors.Is(err, cluster.ErrTransferFailed):
 		return cli.Failf("To see the leader: moniker admin status", "%s is down, cannot dial a majority, or did not take over in time.", name)
 	case errors.Is(err, cluster.ErrNoLeader):
 		return c.noLeaderError(ctx, statusHint)
