@@ -107,17 +107,17 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 	case turn.TopicSet:
 		o.checkActorIsRoomOperator(e)
 		o.checkNotMuted(e.Identity, e)
-	case turn.RoomGiven, turn.RoomTaken:
+	case turn.RoomOperatorAdded, turn.RoomOperatorRemoved:
 		rejoined := slices.ContainsFunc(t.out.Events, func(j turn.Event) bool {
 			return j.Kind == turn.RoomJoined && j.Place == e.Place && j.Identity == e.Identity
 		})
-		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.isBannedOrMuted(e.Place, ban.Mute, e.Identity) && !raisesFeatureLevel(t) && !rejoined {
+		if e.Kind == turn.RoomOperatorAdded && e.By == "" && t.s.Level() >= 3 && r.isBannedOrMuted(e.Place, ban.Mute, e.Identity) && !raisesFeatureLevel(t) && !rejoined {
 			o.recordViolation(fenced, "%s, who is muted, inherits %s", e.Identity, e.Place)
 		}
 		if e.By == "" && r.permanent[e.Place] && !rejoined {
 			o.recordViolation(fenced, "%s inherits the default room %s", e.Identity, e.Place)
 		}
-		r.roomOperators[seat] = e.Kind == turn.RoomGiven
+		r.roomOperators[seat] = e.Kind == turn.RoomOperatorAdded
 		if !r.roomOperators[seat] {
 			delete(r.roomOperators, seat)
 		}

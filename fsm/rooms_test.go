@@ -109,7 +109,7 @@ func TestOldestMemberBecomesRoomOperatorWhenCreatorLeaves(t *testing.T) {
 	c.mustApply(incA, c.partCommand(bob, "#r")) // bob leaves and rejoins, so clara has been a member for longer
 	c.mustApply(incA, c.joinCommand(bob, "#r"))
 	c.mustApply(incA, c.partCommand(alice, "#r"))
-	c.wantEvents(turn.RoomParted, turn.RoomGiven)
+	c.wantEvents(turn.RoomParted, turn.RoomOperatorAdded)
 	c.wantOperators("#r", clara)
 	c.mustApply(incA, c.joinCommand(alice, "#r")) // alice does not regain operator status by rejoining
 	c.wantOperators("#r", clara)

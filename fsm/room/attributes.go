@@ -173,13 +173,13 @@ func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, 
 	m, _ := t.members.Get(s)
 	m.Operator = on
 	t.putMember(tn, m)
-	kind := turn.RoomGiven
+	kind := turn.RoomOperatorAdded
 	t.operators[s.Place] = cloneAndRemove(t.operators[s.Place], s.Who)
 	if on {
 		t.operators[s.Place] = cloneAndInsertSorted(t.operators[s.Place], s.Who)
 		t.recordDepartedOperator(tn, s.Place, "")
 	} else {
-		kind = turn.RoomTaken
+		kind = turn.RoomOperatorRemoved
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
 }

@@ -44,70 +44,70 @@ type Kind byte
 
 // Kinds of events. In the comments, e is the Event.
 const (
-	LeaderStarted     Kind = iota + 1 // e.Node is the new leader
-	NodeUp                            // a new incarnation of e.Node is live
-	NodeDown                          // the incarnation of e.Node has ended, for reason e.Why
-	Granted                           // nickname e.Key was granted to e.Identity with fencing token e.Token
-	Attached                          // e.Session claimed nickname e.Key, which e.Identity already owned
-	Detached                          // e.Session released nickname e.Key for reason e.Why; other sessions may still hold it
-	Graced                            // nickname e.Key lost its last live session for reason e.Why, and entered its grace period
-	Freed                             // nickname e.Key was released or has expired, for reason e.Why
-	Renamed                           // e.Session changed its nickname from e.Old to e.Nick
-	Said                              // e.Identity posted e.Text in e.Place
-	RoomJoined                        // e.Identity joined room e.Place
-	RoomParted                        // e.Identity left room e.Place
-	SettingSet                        // setting e.Key was changed to e.Text
-	MemberAdded                       // e.Node became a cluster member
-	MemberChanged                     // the role or addresses of e.Node changed
-	MemberRemoved                     // e.Node was permanently removed
-	OperatorAdded                     // e.Identity became a cluster operator
-	OperatorRemoved                   // e.Identity is no longer a cluster operator
-	TokenMade                         // join token e.Key was created
-	TokenSpent                        // e.Node joined with join token e.Key
-	TokenRevoked                      // join token e.Key was revoked
-	Reserved                          // nickname e.Key was reserved for e.Identity, for reason e.Why
-	Registered                        // nickname e.Key was registered
-	NotRegistered                     // nickname e.Key was unregistered
-	ProfileChanged                    // e.Identity set a preference or a room's notification level (e.Key) to e.Text; empty means the default
-	IgnoresChanged                    // e.Identity started or stopped ignoring user e.To
-	PresenceChanged                   // the away status of e.Identity may have changed
-	KeyAdded                          // SSH key e.Key was added to e.Identity
-	KeyRemoved                        // SSH key e.Key was removed from e.Identity
-	Amended                           // message e.Of was edited, or deleted if e.Text is empty; e.By and e.Old name the operator who deleted it, if any
-	Reacted                           // e.Identity added reaction e.Text to message e.Of, whose author is e.To
-	Unreacted                         // e.Identity removed reaction e.Text from message e.Of
-	TopicSet                          // e.Identity set the topic of room e.Place to e.Text
-	RoomHidden                        // e.Identity made room e.Place private
-	RoomOpened                        // e.Identity made room e.Place public
-	RoomSlowed                        // e.Identity set the slow mode interval of room e.Place to e.For; zero means off
-	RoomGiven                         // e.Identity became an operator of room e.Place
-	RoomTaken                         // e.Identity is no longer an operator of room e.Place
-	Invited                           // e.Identity invited user e.To to room e.Place
-	Banned                            // a user or network (e.Key) was banned from e.Place or the cluster; e.For is the duration and e.Text the reason
-	Unbanned                          // the ban of a user or network (e.Key) has ended
-	Muted                             // user e.Key was muted in e.Place or the cluster; e.For is the duration and e.Text the reason
-	Unmuted                           // the mute of user e.Key has ended
-	Allowed                           // e.Identity was added to the allowlist; since feature level 4, only SSH key e.Key is added
-	NotAllowed                        // e.Identity was removed from the allowlist; since feature level 4, only SSH key e.Key is removed
-	MotdSet                           // e.Identity set the message of the day to e.Text, or removed it if the text is empty
-	Uninvited                         // e.Identity withdrew the invitation of user e.To to room e.Place
-	LevelRaised                       // e.Identity raised the feature level to e.Text
-	ActBegun                          // an admin action started; e.Identity is the operator, or empty for a local user
-	BotCalled                         // e.Identity sent slash command e.Key with arguments e.Text to bot e.To in e.Place
-	NameRefused                       // an operator blocked nickname e.Key, for all users unless e.Identity is set
-	NamePermitted                     // an operator unblocked nickname e.Key
-	Cleared                           // operator e.By deleted the messages of e.Identity in e.Place; e.Text is their count
-	RoomForRegistered                 // e.Identity restricted room e.Place to registered users
-	RoomForAll                        // e.Identity reopened room e.Place to unregistered users
-	RoomReadOnly                      // e.Identity restricted posting in room e.Place to its operators
-	RoomWritable                      // e.Identity allowed all members to post in room e.Place again
-	RoomRetained                      // e.Identity set the retention period of room e.Place to e.For; see room.Room.Keeps
-	Expired                           // the messages of e.Place, or of all places, expired up to and including event e.Of
-	Forgotten                         // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
-	RoomDeleted                       // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
-	ClosedDeleted                     // operator e.By erased the messages of the closed rooms named e.Place
-	DefaultSet                        // operator e.By made e.Place a default room, and created it if it did not exist
-	DefaultCleared                    // operator e.By made e.Place an ordinary room, which deleted it if it had no members
+	LeaderStarted       Kind = iota + 1 // e.Node is the new leader
+	NodeUp                              // a new incarnation of e.Node is live
+	NodeDown                            // the incarnation of e.Node has ended, for reason e.Why
+	Granted                             // nickname e.Key was granted to e.Identity with fencing token e.Token
+	Attached                            // e.Session claimed nickname e.Key, which e.Identity already owned
+	Detached                            // e.Session released nickname e.Key for reason e.Why; other sessions may still hold it
+	Graced                              // nickname e.Key lost its last live session for reason e.Why, and entered its grace period
+	Freed                               // nickname e.Key was released or has expired, for reason e.Why
+	Renamed                             // e.Session changed its nickname from e.Old to e.Nick
+	Said                                // e.Identity posted e.Text in e.Place
+	RoomJoined                          // e.Identity joined room e.Place
+	RoomParted                          // e.Identity left room e.Place
+	SettingSet                          // setting e.Key was changed to e.Text
+	MemberAdded                         // e.Node became a cluster member
+	MemberChanged                       // the role or addresses of e.Node changed
+	MemberRemoved                       // e.Node was permanently removed
+	OperatorAdded                       // e.Identity became a cluster operator
+	OperatorRemoved                     // e.Identity is no longer a cluster operator
+	TokenMade                           // join token e.Key was created
+	TokenSpent                          // e.Node joined with join token e.Key
+	TokenRevoked                        // join token e.Key was revoked
+	Reserved                            // nickname e.Key was reserved for e.Identity, for reason e.Why
+	Registered                          // nickname e.Key was registered
+	NotRegistered                       // nickname e.Key was unregistered
+	ProfileChanged                      // e.Identity set a preference or a room's notification level (e.Key) to e.Text; empty means the default
+	IgnoresChanged                      // e.Identity started or stopped ignoring user e.To
+	PresenceChanged                     // the away status of e.Identity may have changed
+	KeyAdded                            // SSH key e.Key was added to e.Identity
+	KeyRemoved                          // SSH key e.Key was removed from e.Identity
+	Amended                             // message e.Of was edited, or deleted if e.Text is empty; e.By and e.Old name the operator who deleted it, if any
+	Reacted                             // e.Identity added reaction e.Text to message e.Of, whose author is e.To
+	Unreacted                           // e.Identity removed reaction e.Text from message e.Of
+	TopicSet                            // e.Identity set the topic of room e.Place to e.Text
+	RoomHidden                          // e.Identity made room e.Place private
+	RoomOpened                          // e.Identity made room e.Place public
+	RoomSlowed                          // e.Identity set the slow mode interval of room e.Place to e.For; zero means off
+	RoomOperatorAdded                   // e.Identity became an operator of room e.Place
+	RoomOperatorRemoved                 // e.Identity is no longer an operator of room e.Place
+	Invited                             // e.Identity invited user e.To to room e.Place
+	Banned                              // a user or network (e.Key) was banned from e.Place or the cluster; e.For is the duration and e.Text the reason
+	Unbanned                            // the ban of a user or network (e.Key) has ended
+	Muted                               // user e.Key was muted in e.Place or the cluster; e.For is the duration and e.Text the reason
+	Unmuted                             // the mute of user e.Key has ended
+	Allowed                             // e.Identity was added to the allowlist; since feature level 4, only SSH key e.Key is added
+	NotAllowed                          // e.Identity was removed from the allowlist; since feature level 4, only SSH key e.Key is removed
+	MotdSet                             // e.Identity set the message of the day to e.Text, or removed it if the text is empty
+	Uninvited                           // e.Identity withdrew the invitation of user e.To to room e.Place
+	LevelRaised                         // e.Identity raised the feature level to e.Text
+	ActBegun                            // an admin action started; e.Identity is the operator, or empty for a local user
+	BotCalled                           // e.Identity sent slash command e.Key with arguments e.Text to bot e.To in e.Place
+	NameRefused                         // an operator blocked nickname e.Key, for all users unless e.Identity is set
+	NamePermitted                       // an operator unblocked nickname e.Key
+	Cleared                             // operator e.By deleted the messages of e.Identity in e.Place; e.Text is their count
+	RoomForRegistered                   // e.Identity restricted room e.Place to registered users
+	RoomForAll                          // e.Identity reopened room e.Place to unregistered users
+	RoomReadOnly                        // e.Identity restricted posting in room e.Place to its operators
+	RoomWritable                        // e.Identity allowed all members to post in room e.Place again
+	RoomRetained                        // e.Identity set the retention period of room e.Place to e.For; see room.Room.Keeps
+	Expired                             // the messages of e.Place, or of all places, expired up to and including event e.Of
+	Forgotten                           // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
+	RoomDeleted                         // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
+	ClosedDeleted                       // operator e.By erased the messages of the closed rooms named e.Place
+	DefaultSet                          // operator e.By made e.Place a default room, and created it if it did not exist
+	DefaultCleared                      // operator e.By made e.Place an ordinary room, which deleted it if it had no members
 
 	endOfKinds // one more than the last kind
 )

@@ -42,7 +42,7 @@ func routeEvent(view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 	switch e.Kind {
 	case turn.Said, turn.Amended, turn.Cleared, turn.RoomDeleted:
 		return append(to, subscriberGroup{groupMessages, e.Place})
-	case turn.Reacted, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomGiven, turn.RoomTaken,
+	case turn.Reacted, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomOperatorAdded, turn.RoomOperatorRemoved,
 		turn.RoomForRegistered, turn.RoomForAll, turn.RoomReadOnly, turn.RoomWritable, turn.RoomRetained:
 		return append(to, records, screens)
 	case turn.Unreacted:

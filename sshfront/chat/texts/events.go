@@ -43,9 +43,9 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 		return u.Lang.Text("%s is not in slow mode any more", e.Place)
 	case e.Kind == turn.RoomRetained && here:
 		return u.retentionNotice(e)
-	case e.Kind == turn.RoomGiven && here:
+	case e.Kind == turn.RoomOperatorAdded && here:
 		return u.Lang.Text("%s is a moderator of %s now", u.subjectNick(e), e.Place)
-	case e.Kind == turn.RoomTaken && here:
+	case e.Kind == turn.RoomOperatorRemoved && here:
 		return u.Lang.Text("%s is no longer a moderator of %s", u.subjectNick(e), e.Place)
 	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isInRoom(e.Place):
 		return ""
