@@ -148,7 +148,7 @@ func (g *logGenerator) randomAccessCommand() Command {
 		Allow{Identity: who}, Allow{Identity: who}, Disallow{Identity: who}, AddOperator{Identity: who}, RemoveOperator{who},
 		RemoveOperator{who}, g.randomAttach(upgradedIncA), g.randomAttach(upgradedIncA), g.randomKeyCommand(s),
 		g.randomKeyCommand(s), g.randomKeyCommand(s), ReserveName{g.randomNick(), who, ""},
-		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepName{s, g.randomToken(s), false}, GiveUp{s, g.randomToken(s), g.randomNick().Key},
+		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepName{s, g.randomToken(s), false}, ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key},
 		FreeName{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameName{g.randomNick().Key, g.randomNick(), ""},
 		AssignKey{who, key, ""}, AssignKey{who, key, ""}, RevokeKey{who, key, ""}, RevokeKey{who, who.First(), ""},
 		ForgetPerson{Who: who}, g.randomLevel4Command(), g.randomLevel4Command(), g.randomLevel4Command(),

@@ -160,7 +160,7 @@ func (w *level2Workload) randomUserCommand(row, other lease.Session) Command {
 	}
 	return oneOf[Command](w,
 		Amend{s, token, place, posted, ""}, Join{s, token, "#alike", [2]string{"#a", "#a"}},
-		Claim{s, w.randomNick()}, Claim{s, w.randomNick()}, GiveUp{s, token, w.randomNick().Key}, joinCommand(s, token, w.randomRoom()),
+		Claim{s, w.randomNick()}, Claim{s, w.randomNick()}, ReleaseUnusedNick{s, token, w.randomNick().Key}, joinCommand(s, token, w.randomRoom()),
 		partingAt(w.s.Level(), oneOf(w, LinkLost, SaidBye, GaveUp, Finished)).Leave(s, reads),
 		SetIdle{s, w.oneIn(2), id.Minute}, SetOwn{s, token, profile.Lang, oneOf(w, "en", "zh", "xx", "")}, RemoveKey{s, token, w.randomKey()},
 		SetTopic{s, token, place, oneOf(w, "", "disks")}, SetPrivate{s, token, place, w.oneIn(3)},

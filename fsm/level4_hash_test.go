@@ -67,7 +67,7 @@ type kindAndCode struct {
 // level4Refusals returns the refusals that level 4 added.
 func level4Refusals() []kindAndCode {
 	return []kindAndCode{
-		{KindKeepName, OfTeam}, {KindGiveUp, OfTeam}, {KindSetKept, OfTeam}, {KindFreeName, OfTeam}, {KindRenameName, OfTeam},
+		{KindKeepName, OfTeam}, {KindReleaseUnusedNick, OfTeam}, {KindSetKept, OfTeam}, {KindFreeName, OfTeam}, {KindRenameName, OfTeam},
 		{KindAddKey, OfTeam}, {KindAssignKey, OfTeam}, {KindJoinTeam, Taken}, {KindLeaveTeam, NotThere},
 		{KindAllow, KeyDenied}, {KindAllow, TooMany}, {KindDisallow, NotThere}, {KindDisallowKey, NotThere},
 		{KindAttach, NotAllowed}, {KindOpenCode, NotAllowed}, {KindForgetSelf, NoForget},
@@ -290,7 +290,7 @@ func (w *level4Workload) randomAccountCommand(row lease.Session) Command {
 		return ForgetSelf{s, token}
 	}
 	return oneOf[Command](w.level2Workload,
-		KeepName{s, token, w.oneIn(2)}, GiveUp{s, token, name.Key}, Claim{s, name}, RemoveKey{s, token, row.Print()},
+		KeepName{s, token, w.oneIn(2)}, ReleaseUnusedNick{s, token, name.Key}, Claim{s, name}, RemoveKey{s, token, row.Print()},
 		Release{Session: s}, Detach{Session: s},
 	)
 }

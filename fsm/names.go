@@ -69,30 +69,30 @@ func (c KeepName) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// GiveUp releases one of the user's nicknames that is reserved or in its grace period. To release a nickname that has
+// ReleaseUnusedNick releases one of the user's nicknames that is reserved or in its grace period. To release a nickname that has
 // a live session, use Release.
-type GiveUp struct {
+type ReleaseUnusedNick struct {
 	Session id.Session
 	Token   id.Token // the fencing token of the session's current nickname
 	Key     string
 }
 
 // Kind implements Command.
-func (GiveUp) Kind() Kind { return KindGiveUp }
+func (ReleaseUnusedNick) Kind() Kind { return KindReleaseUnusedNick }
 
-func (c GiveUp) serializeFields(x *wire.Coder) Command {
+func (c ReleaseUnusedNick) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Key, lease.MaxNick)
 	return c
 }
 
 // By returns a copy of c with the issuing session and its fencing token set.
-func (c GiveUp) By(s id.Session, token id.Token) Command {
+func (c ReleaseUnusedNick) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
-func (c GiveUp) run(t *tx) Answer {
+func (c ReleaseUnusedNick) run(t *tx) Answer {
 	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a

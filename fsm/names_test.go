@@ -282,17 +282,17 @@ func TestOwnerCanReleaseNickThatHasNoSession(t *testing.T) {
 	token := st.mustApply(incA, Claim{s, nick("al")}).Token
 	st.attach(other, alice, nick("work"))
 	bobToken := st.attach(sessionID(incB, 2), bob, nick("bob")).Token
-	st.wantRefused(incA, GiveUp{s, token, "al"}, InUse)
-	st.wantRefused(incA, GiveUp{s, token, "work"}, InUse)
-	st.wantRefused(incA, GiveUp{s, token, "bob"}, NoSuchName)
-	st.wantRefused(incA, GiveUp{s, token, "nobody"}, NoSuchName)
-	st.wantRefused(incA, GiveUp{s, token + 9, "alice"}, Fenced)
-	st.wantRefused(incB, GiveUp{sessionID(incB, 2), bobToken, "alice"}, NoSuchName)
-	st.mustApply(incA, GiveUp{s, token, "alice"}) // the nickname is reserved
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "al"}, InUse)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "work"}, InUse)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "bob"}, NoSuchName)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "nobody"}, NoSuchName)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token + 9, "alice"}, Fenced)
+	st.wantRefused(incB, ReleaseUnusedNick{sessionID(incB, 2), bobToken, "alice"}, NoSuchName)
+	st.mustApply(incA, ReleaseUnusedNick{s, token, "alice"}) // the nickname is reserved
 	st.wantEvents(turn.Freed)
 	st.wantNick("alice", lease.Free, "")
 	st.mustApply(incB, Detach{Session: other})
-	st.mustApply(incA, GiveUp{s, token, "work"}) // the nickname is in its grace period
+	st.mustApply(incA, ReleaseUnusedNick{s, token, "work"}) // the nickname is in its grace period
 	st.wantNick("work", lease.Free, "")
 }
 

@@ -158,7 +158,7 @@ func (o *observer) checkNickRelease(t *observedEntry, e turn.Event) {
 	case turn.GaveWay, turn.LinkEnded, turn.ForCommand, turn.KeyGone:
 		allowed = false
 	case turn.Quit:
-		allowed = hasAccepted(t, func(c GiveUp) bool { return c.Key == e.Key }) || hasAccepted(t, func(c Release) bool {
+		allowed = hasAccepted(t, func(c ReleaseUnusedNick) bool { return c.Key == e.Key }) || hasAccepted(t, func(c Release) bool {
 			return slices.ContainsFunc(t.out.Events, func(d turn.Event) bool { return d.Session == c.Session && d.Key == e.Key })
 		})
 	case turn.Erased:

@@ -273,7 +273,7 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token {
 			o.eraseSelf(row.who)
 		}
-	case GiveUp:
+	case ReleaseUnusedNick:
 		row, n := o.sessions[c.Session], o.names[c.Key]
 		if isOwnSession(c.Session) && o.names[row.key].token == c.Token && n != nil && n.owner == row.who && len(o.nickSessions(c.Key)) == 0 {
 			o.free(c.Key)

@@ -333,7 +333,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	case k == 20:
 		return KeepName{s, g.randomToken(s), !g.oneIn(3)}
 	case k == 21:
-		return GiveUp{s, g.randomToken(s), g.randomNick().Key}
+		return ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key}
 	case k == 22:
 		return ReserveName{g.randomNick(), g.randomIdentity(), alice}
 	case k == 23:

@@ -72,7 +72,7 @@ func TestTeamNickCannotBeFreedOrReassigned(t *testing.T) {
 	st.wantRefused(upgradedIncA, JoinTeam{Nick: nick("alice"), Owner: bob}, Taken)
 	st.wantRefused(upgradedIncA, JoinTeam{Nick: nickWithSkeletons("a1ice", "alice"), Owner: bob}, Taken)
 	v.token = st.mustApply(upgradedIncA, Claim{v.s, nick("lunch")}).Token
-	v.wantRefused(GiveUp{Key: "alice"}, OfTeam)
+	v.wantRefused(ReleaseUnusedNick{Key: "alice"}, OfTeam)
 	st.mustApply(upgradedIncA, Claim{v.s, nick("alice")})
 	st.mustApply(upgradedIncA, Release{Session: v.s})
 	st.wantNick("alice", lease.Reserved, alice)

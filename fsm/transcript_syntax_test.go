@@ -154,7 +154,7 @@ func userSyntaxRules() []syntaxRule {
 			return w.terminalProposal(KeepName{w.current.session, w.current.token, false})
 		}},
 		{`/release (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(GiveUp{w.current.session, w.current.token, strings.ToLower(m[1])})
+			return w.terminalProposal(ReleaseUnusedNick{w.current.session, w.current.token, strings.ToLower(m[1])})
 		}},
 	}
 }

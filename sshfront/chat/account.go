@@ -71,7 +71,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	case n.State == lease.Held:
 		return Change{}, newRefusal(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
 	}
-	return Change{Command: fsm.GiveUp{Key: n.Key}.By, Note: a.fixedNoteFunc("%s is free now.", n.Display)}, nil
+	return Change{Command: fsm.ReleaseUnusedNick{Key: n.Key}.By, Note: a.fixedNoteFunc("%s is free now.", n.Display)}, nil
 }
 
 // Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.
