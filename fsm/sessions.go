@@ -59,15 +59,15 @@ type Parting uint32
 // Reasons why a session ends. When its last session ends, a nickname enters its grace period, unless the user
 // released it.
 const (
-	LinkLost Parting = iota // the connection was lost, and the user may reconnect
-	SaidBye                 // the user quit, which is announced immediately
-	GaveUp                  // the user quit and released the nickname
-	Finished                // the session's exec command has finished
+	LinkLost     Parting = iota // the connection was lost, and the user may reconnect
+	SaidBye                     // the user quit, which is announced immediately
+	ReleasedNick                // the user quit and released the nickname
+	Finished                    // the session's exec command has finished
 )
 
 // Leave returns the Release or Detach command that ends a session for reason p.
 func (p Parting) Leave(session id.Session, reads []Position) Command {
-	if p == GaveUp {
+	if p == ReleasedNick {
 		return Release{Session: session, Reads: reads}
 	}
 	return Detach{Session: session, Reads: reads, How: p}

@@ -182,7 +182,7 @@ func (s *recordingSeat) leave(quit bool, timeout time.Duration) (held cluster.Ho
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	how := fsm.LinkLost
 	if quit {
-		how = fsm.GaveUp
+		how = fsm.ReleasedNick
 	}
 	a, err := s.seat.Leave(ctx, how)
 	cancel()

@@ -287,7 +287,7 @@ func TestTwoSessionsOfSameUserShareOneName(t *testing.T) {
 		}
 		mustPost(t, first, "one")
 		mustPost(t, second, "two")
-		if a, err := first.Leave(t.Context(), fsm.GaveUp); err != nil || a.Code != fsm.OK {
+		if a, err := first.Leave(t.Context(), fsm.ReleasedNick); err != nil || a.Code != fsm.OK {
 			t.Fatalf("leaving: %+v, %v", a, err)
 		}
 		if st := c.Nodes[0].NickStatus("alice"); st.State != lease.Held || len(st.Live) != 1 {
@@ -304,7 +304,7 @@ func TestTwoSessionsOfSameUserShareOneName(t *testing.T) {
 		if d.Token != a.Token {
 			t.Errorf("the owner returned with token %d, want %d", d.Token, a.Token)
 		}
-		_, _ = third.Leave(t.Context(), fsm.GaveUp)
+		_, _ = third.Leave(t.Context(), fsm.ReleasedNick)
 		if st := c.Nodes[2].NickStatus("alice"); st.State != lease.Free {
 			t.Errorf("after quitting: %+v", st)
 		}

@@ -143,7 +143,7 @@ func (y *simulation) disconnect(i int, quit bool) {
 	defer cancel()
 	how := fsm.LinkLost
 	if quit {
-		how = fsm.GaveUp
+		how = fsm.ReleasedNick
 	}
 	_, _ = v.seat.Leave(ctx, how)
 }

@@ -236,14 +236,14 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 		if len(cs) != 1 || !ok || len(d.Reads) != 1 || d.Reads[0].At != at {
 			t.Fatalf("sent: %+v", cs)
 		}
-		if a, err := s.Leave(ctx, fsm.GaveUp); err != nil || a.Code != fsm.NoSession {
+		if a, err := s.Leave(ctx, fsm.ReleasedNick); err != nil || a.Code != fsm.NoSession {
 			t.Errorf("leaving again: %+v, %v", a, err)
 		}
 		if _, err := s.Claim(t.Context(), fake.Nick("alice")); !errors.Is(err, base.ErrUnsent) {
 			t.Errorf("taking after leaving: %v", err)
 		}
 		never := n.seats.Open(mallory, "", func() {})
-		if a, err := never.Leave(t.Context(), fsm.GaveUp); err != nil || a.Code != fsm.NoSession {
+		if a, err := never.Leave(t.Context(), fsm.ReleasedNick); err != nil || a.Code != fsm.NoSession {
 			t.Errorf("leaving without ever sitting: %+v, %v", a, err)
 		}
 		if cs := n.pendingCommands(t); len(cs) != 1 {
@@ -298,7 +298,7 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 		for _, s := range seats {
 			_, _ = s.Leave(gone, fsm.LinkLost)
 		}
-		_, _ = seats[0].Leave(gone, fsm.GaveUp)
+		_, _ = seats[0].Leave(gone, fsm.ReleasedNick)
 		for range 100 {
 			n.clock.Advance(sweepInterval)
 			n.renewer.sweepStraySessions(n.renewer.readLease(), n.clock.Boot())

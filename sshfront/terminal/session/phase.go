@@ -69,7 +69,7 @@ func (r endReason) detachMode() fsm.Parting {
 	case endQuit:
 		return fsm.SaidBye
 	case endNickReleased:
-		return fsm.GaveUp
+		return fsm.ReleasedNick
 	}
 	return fsm.LinkLost
 }

@@ -62,7 +62,7 @@ func (w *Writer) Leave() {
 	if w.seat != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 		defer cancel()
-		_, _ = w.seat.Leave(ctx, fsm.GaveUp) // on failure the node keeps retrying
+		_, _ = w.seat.Leave(ctx, fsm.ReleasedNick) // on failure the node keeps retrying
 	}
 	w.seat = nil
 }
