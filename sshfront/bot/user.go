@@ -126,7 +126,7 @@ func (j *requestJob) testPush() (requestPlan, error) {
 
 // planFromOutcome converts the outcome of an accepted slash command to a requestPlan.
 func (j *requestJob) planFromOutcome(line slash.Line, out slash.Outcome) requestPlan {
-	s := requestPlan{change: out.Change, claimNick: out.ClaimNick, noRetry: out.ClaimNick != nil, leaves: line.Parts(), quit: out.Quit, releaseNick: out.GiveUp}
+	s := requestPlan{change: out.Change, claimNick: out.ClaimNick, noRetry: out.ClaimNick != nil, leaves: line.Parts(), quit: out.Quit, releaseNick: out.ReleaseNick}
 	s.results.Messages = newAnnotator(j.user.Client(), nil).annotateMessages(out.Shown)
 	s.doneText = appendNote(out.Answer, out.Note)
 	if out.Command != nil {

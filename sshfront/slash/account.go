@@ -132,7 +132,7 @@ func isOnTeamServer(c Call) bool {
 
 func runRelease(c Call) Outcome {
 	if c.Args == "" && !c.HasTeamName() {
-		return Outcome{Quit: true, GiveUp: true}
+		return Outcome{Quit: true, ReleaseNick: true}
 	}
 	return c.toOutcome(c.ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))
 }

@@ -193,7 +193,7 @@ func (r *lineRunner) runCommand(l slash.Line) {
 	}
 	r.applyLocalOutcome(l, out)
 	switch {
-	case out.Quit && out.GiveUp:
+	case out.Quit && out.ReleaseNick:
 		r.lifecycle.finish(endNickReleased)
 	case out.Quit:
 		r.lifecycle.finish(endQuit)
