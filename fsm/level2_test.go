@@ -161,7 +161,7 @@ func (w *level2Workload) randomUserCommand(row, other lease.Session) Command {
 	return oneOf[Command](w,
 		Amend{s, token, place, posted, ""}, Join{s, token, "#alike", [2]string{"#a", "#a"}},
 		Claim{s, w.randomNick()}, Claim{s, w.randomNick()}, ReleaseUnusedNick{s, token, w.randomNick().Key}, joinCommand(s, token, w.randomRoom()),
-		partingAt(w.s.Level(), oneOf(w, LinkLost, SaidBye, ReleasedNick, Finished)).Leave(s, reads),
+		endReasonAt(w.s.Level(), oneOf(w, LinkLost, SaidBye, ReleasedNick, Finished)).Leave(s, reads),
 		SetIdle{s, w.oneIn(2), id.Minute}, SetOwn{s, token, profile.Lang, oneOf(w, "en", "zh", "xx", "")}, RemoveKey{s, token, w.randomKey()},
 		SetTopic{s, token, place, oneOf(w, "", "disks")}, SetPrivate{s, token, place, w.oneIn(3)},
 		SetSlow{s, token, place, oneOf(w, 0, 5*id.Second)}, SetRegistered{s, token, place, w.oneIn(3)},
@@ -224,8 +224,8 @@ func (w *level2Workload) randomNodeCommand() Command {
 	)
 }
 
-// partingAt returns the reason that a log of the given level has for p. Level 1 knows only two reasons.
-func partingAt(level uint64, p Parting) Parting {
+// endReasonAt returns the reason that a log of the given level has for p. Level 1 knows only two reasons.
+func endReasonAt(level uint64, p EndReason) EndReason {
 	if level < 2 && p != ReleasedNick {
 		return LinkLost
 	}

@@ -187,7 +187,7 @@ func (w level5Workload) randomUndefinedValue(row lease.Session) Command {
 	login.For = oneOf[Purpose](w.level2Workload, 4, 5)
 	form := oneOf[Form](w.level2Workload, 4, 8) | oneOf(w.level2Workload, Markdown, Here)
 	return oneOf[Command](w.level2Workload,
-		login, Detach{Session: s, How: oneOf[Parting](w.level2Workload, 4, 5)},
+		login, Detach{Session: s, How: oneOf[EndReason](w.level2Workload, 4, 5)},
 		Post{Session: s, Token: token, Room: room.Lobby, Text: "@all", Form: form},
 		SetNotify{s, token, room.Lobby, oneOf[profile.Notify](w.level2Workload, 3, 4)},
 	)

@@ -254,7 +254,7 @@ func (c Release) serializeFields(x *wire.Coder) Command {
 type Detach struct {
 	Session id.Session
 	Reads   []Position
-	How     Parting // why the session ends; values other than LinkLost (SaidBye and Finished) require level 2
+	How     EndReason // why the session ends; values other than LinkLost (SaidBye and Finished) require level 2
 }
 
 func (c Detach) run(t *tx) Answer {

@@ -323,7 +323,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	case k < 18:
 		d := Detach{Session: s, Reads: g.randomReadPositions()}
 		if g.s.Level() > 1 {
-			d.How = []Parting{LinkLost, SaidBye, Finished}[g.intN(3, "how")]
+			d.How = []EndReason{LinkLost, SaidBye, Finished}[g.intN(3, "how")]
 		}
 		return d
 	case k == 18:

@@ -53,20 +53,20 @@ func (t *tx) checkLoginKey(key id.Fingerprint, who id.Identity) (Answer, bool) {
 	return Answer{}, true
 }
 
-// Parting is the reason why a session ends.
-type Parting uint32
+// EndReason is the reason why a session ends.
+type EndReason uint32
 
 // Reasons why a session ends. When its last session ends, a nickname enters its grace period, unless the user
 // released it.
 const (
-	LinkLost     Parting = iota // the connection was lost, and the user may reconnect
-	SaidBye                     // the user quit, which is announced immediately
-	ReleasedNick                // the user quit and released the nickname
-	Finished                    // the session's exec command has finished
+	LinkLost     EndReason = iota // the connection was lost, and the user may reconnect
+	SaidBye                       // the user quit, which is announced immediately
+	ReleasedNick                  // the user quit and released the nickname
+	Finished                      // the session's exec command has finished
 )
 
 // Leave returns the Release or Detach command that ends a session for reason p.
-func (p Parting) Leave(session id.Session, reads []Position) Command {
+func (p EndReason) Leave(session id.Session, reads []Position) Command {
 	if p == ReleasedNick {
 		return Release{Session: session, Reads: reads}
 	}

@@ -237,7 +237,7 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 // Leave ends the seat's session. If no other session uses the nickname, the nickname is either released at the user's
 // request or expires after the grace period. ctx limits only the wait for the answer, so the command is proposed even
 // if ctx has ended.
-func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
+func (s *Seat) Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error) {
 	seats, reads := s.seats, s.finalReadPositions(ctx)
 	seats.mu.Lock()
 	s.mu.Lock()

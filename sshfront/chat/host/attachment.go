@@ -154,7 +154,7 @@ func (a *Attachment) DropName(reason string) {
 
 // Close ends the session and waits for the cluster's answer, up to the timeout. Without an answer, the session ends
 // when the node's lease expires. Before it returns, Close also waits for a slot from the scheduler.
-func (a *Attachment) Close(how fsm.Parting, reason string, timeout time.Duration) error {
+func (a *Attachment) Close(how fsm.EndReason, reason string, timeout time.Duration) error {
 	a.StopListening()
 	a.auditor.stop()
 	a.DropName(reason)

@@ -90,7 +90,7 @@ type Seat interface {
 	Do(build func(s id.Session, token id.Token) fsm.Command, done func(fsm.Answer, error))
 	// Leave ends the seat. ctx only limits the wait for the answer. Nothing is proposed if Claim
 	// was never called, or if the seat has ended already.
-	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
+	Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error)
 	// Holds returns the seat's current session, nickname and fencing token.
 	Holds() Holding
 	// Read records the user's read position in a place. It is cheap, because the position is sent along with the next

@@ -64,7 +64,7 @@ func (r endReason) isNodeFailure() bool {
 }
 
 // detachMode returns how the session detaches, which determines whether its nickname is released or left to expire.
-func (r endReason) detachMode() fsm.Parting {
+func (r endReason) detachMode() fsm.EndReason {
 	switch r {
 	case endQuit:
 		return fsm.SaidBye

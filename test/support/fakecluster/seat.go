@@ -101,7 +101,7 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 }
 
 // Leave ends the session and commits its read positions.
-func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
+func (s *Seat) Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error) {
 	s.Mu.Lock()
 	h, proposed := s.holding, s.proposed && !s.left
 	s.holding.Attached, s.left = false, true

@@ -51,7 +51,7 @@ func (s seatAdapter) Do(build func(id.Session, id.Token) fsm.Command, done func(
 	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toHostError(err)) })
 }
 
-func (s seatAdapter) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
+func (s seatAdapter) Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error) {
 	a, err := s.Seat.Leave(ctx, how)
 	return a, toHostError(err)
 }
