@@ -24,7 +24,7 @@ func (t *tx) evictForSession(who id.Identity, purpose lease.Purpose) (Answer, bo
 		return refusal, false
 	}
 	for _, s := range evicted {
-		t.lease.Detach(t.Turn, s, t.nickExpiryPeriods(), turn.GaveWay)
+		t.lease.Detach(t.Turn, s, t.nickExpiryPeriods(), turn.Evicted)
 	}
 	return Answer{}, true
 }

@@ -72,7 +72,7 @@ func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {
 			st.mustApply(here, next)
 			ended := ""
 			for _, e := range st.last.Events {
-				if e.Kind == turn.Detached && e.Why == turn.GaveWay {
+				if e.Kind == turn.Detached && e.Why == turn.Evicted {
 					ended += fmt.Sprint(e.Session.Number - 1)
 				}
 			}

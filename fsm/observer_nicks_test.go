@@ -70,7 +70,7 @@ func (o *observer) nicksOf(who id.Identity) (kept, inGrace []string) {
 
 // checkDetach checks that a session is evicted only at limit.sessions, and records that it has left its nickname.
 func (o *observer) checkDetach(t *observedEntry, e turn.Event) {
-	if e.Why == turn.GaveWay && o.countLiveSessions(e.Identity) < t.settingRanges[setting.LimitSessions][0] {
+	if e.Why == turn.Evicted && o.countLiveSessions(e.Identity) < t.settingRanges[setting.LimitSessions][0] {
 		o.recordViolation(neverEarly, "%v of %s is evicted below the limit", e.Session, e.Identity)
 	}
 	if n, owned := o.names[e.Key]; owned && e.Why == turn.Moved {
@@ -111,7 +111,7 @@ func (o *observer) checkRegistrations(t *observedEntry) {
 func (o *observer) checkNickLimit(t *observedEntry, e turn.Event) {
 	// A guest's login to their own nickname may evict its only session, which frees the nickname for a moment.
 	regained := slices.ContainsFunc(t.out.Events, func(f turn.Event) bool {
-		return f.Kind == turn.Freed && f.Why == turn.GaveWay && f.Key == e.Key && f.Identity == e.Identity
+		return f.Kind == turn.Freed && f.Why == turn.Evicted && f.Key == e.Key && f.Identity == e.Identity
 	})
 	kept, _ := o.nicksOf(e.Identity)
 	if limit := t.settingRanges[setting.LimitNames][1]; int64(len(kept)) >= limit && !regained {
@@ -155,7 +155,7 @@ func (o *observer) checkNickRelease(t *observedEntry, e turn.Event) {
 	switch e.Why {
 	case turn.Nick:
 		allowed = o.previous.level < 2
-	case turn.GaveWay, turn.LinkEnded, turn.ForCommand, turn.KeyGone:
+	case turn.Evicted, turn.LinkEnded, turn.ForCommand, turn.KeyGone:
 		allowed = false
 	case turn.Quit:
 		allowed = hasAccepted(t, func(c ReleaseUnusedNick) bool { return c.Key == e.Key }) || hasAccepted(t, func(c Release) bool {

@@ -101,7 +101,7 @@ func formatReason(y turn.Why) string {
 		turn.WasFree: "it was free", turn.ItsOwner: "it is its owner's", turn.LinkEnded: "the connection ended", turn.Quit: "/release",
 		turn.Nick: "/nick", turn.NodeExpired: "its lease is over", turn.NodeReplaced: "it was started again", turn.NodeExited: "it was stopped",
 		turn.NodeRemoved: "it was removed", turn.GraceOver: "grace is over", turn.ByOperator: "an operator's hand",
-		turn.GaveWay: "it gave way to a newer one", turn.WasReserved: "it was reserved", turn.Unused: "it was not used for too long",
+		turn.Evicted: "it gave way to a newer one", turn.WasReserved: "it was reserved", turn.Unused: "it was not used for too long",
 		turn.Unregistered: "its registration was ended",
 		turn.KeyMoved:     "its owner's key is another's now", turn.KeyGone: "the key it came by was removed",
 		turn.Kicked: "kicked", turn.Barred: "banned", turn.Over: "its time is over",

@@ -79,7 +79,7 @@ func TestConnectionsAwaitingProxyHeaderCountAsUnauthenticated(t *testing.T) {
 		}
 		time.Sleep(sshfront.ProxyHeaderTimeout / 2) // virtual time
 		h.DialViaBalancer("192.0.2.1", "alice")
-		if n := h.Srv.Counts(); n.HandshakesGaveWay != 1 {
+		if n := h.Srv.Counts(); n.HandshakesEvicted != 1 {
 			t.Errorf("%+v", n)
 		}
 		began := time.Now()

@@ -14,7 +14,7 @@ type Counts struct {
 	RefusedConnections int64 // connections over a limit, or with a PROXY header that is missing or not allowed
 	HandshakesFailed   int64 // connections that ended before authenticating, except health checks; includes timed-out and evicted handshakes
 	HandshakesLate     int64 // handshakes that took longer than Limits.Handshake
-	HandshakesGaveWay  int64 // handshakes that were evicted in favour of another connection
+	HandshakesEvicted  int64 // handshakes that were evicted in favour of another connection
 	Proven             int64 // connections that authenticated
 
 	SessionsBegun int64 // sessions that were granted a nickname
@@ -58,7 +58,7 @@ func (s *Server) Counts() Counts {
 	all := Counts{
 		Connections: int64(open), Unproven: int64(unproven),
 		Accepted: c.accepted.Load(), RefusedConnections: c.refused.Load(),
-		HandshakesFailed: c.failed.Load(), HandshakesLate: c.timedOut.Load(), HandshakesGaveWay: c.handshakesEvicted.Load(),
+		HandshakesFailed: c.failed.Load(), HandshakesLate: c.timedOut.Load(), HandshakesEvicted: c.handshakesEvicted.Load(),
 		Proven:        c.authenticated.Load(),
 		SessionsBegun: in.Begun, SessionsEnded: in.Ended, NamesRefused: in.NamesRefused,
 		TurnedAway: in.TurnedAway, CodesWrong: in.CodesWrong,

@@ -49,7 +49,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 	}
 	began := time.Now()
 	fakecluster.WaitUntil(t, "twice through the room", func() bool {
-		return h.Srv.Counts().HandshakesGaveWay > 1000 && time.Since(began) > 3*time.Second
+		return h.Srv.Counts().HandshakesEvicted > 1000 && time.Since(began) > 3*time.Second
 	})
 	if n := h.Srv.Counts(); n.Unproven > maxUnauthenticated {
 		t.Errorf("%+v", n)

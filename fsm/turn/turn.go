@@ -136,7 +136,7 @@ const (
 	NodeRemoved                 // the node was removed from the cluster
 	GraceOver                   // the grace period expired before the owner returned
 	ByOperator                  // an operator made the change
-	GaveWay                     // the session was evicted because its user reached the session limit
+	Evicted                     // the session was evicted because its user reached the session limit
 	WasReserved                 // the owner claimed a reserved nickname
 	Unused                      // the reservation expired
 	Unregistered                // the nickname was unregistered

@@ -227,7 +227,7 @@ var causes = map[turn.Why]string{
 	turn.NodeRemoved:  "node removed",
 	turn.GraceOver:    "grace over",
 	turn.ByOperator:   "an operator",
-	turn.GaveWay:      "too many sessions",
+	turn.Evicted:      "too many sessions",
 	turn.WasReserved:  "was reserved",
 	turn.Unused:       "not used for too long",
 	turn.Unregistered: "unregistered",

@@ -136,7 +136,7 @@ func (u User) SessionEnded(w turn.Why) string {
 		return u.Lang.Text("You were erased from this server, with your nicknames and messages. This session has ended. If you log "+
 			"in again, you are a new user.") +
 			"\n" + ErasureDeadlineNotice(u.Lang, u.View)
-	case w == turn.GaveWay:
+	case w == turn.Evicted:
 		return u.Lang.Text("You have opened one session too many. This one has ended, because it was heard from longest ago.")
 	case u.Who.Guest():
 		return u.Lang.Text("An operator has ended this session. %s is free now.", name)

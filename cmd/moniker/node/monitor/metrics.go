@@ -129,7 +129,7 @@ func SSHMetrics(c sshfront.Counts) []Metric {
 		counter("moniker_ssh_refused_total", "SSH connections refused by a limit, or for a missing or forbidden PROXY header", c.RefusedConnections),
 		counter("moniker_ssh_handshakes_failed_total", "SSH connections that ended before authentication, except health checks", c.HandshakesFailed),
 		counter("moniker_ssh_handshakes_late_total", "failed handshakes that timed out", c.HandshakesLate),
-		counter("moniker_ssh_handshakes_gave_way_total", "failed handshakes that were evicted for a new connection", c.HandshakesGaveWay),
+		counter("moniker_ssh_handshakes_gave_way_total", "failed handshakes that were evicted for a new connection", c.HandshakesEvicted),
 		counter("moniker_ssh_proven_total", "SSH connections that authenticated", c.Proven),
 		counter("moniker_sessions_begun_total", "sessions that got a nickname", c.SessionsBegun),
 		counter("moniker_sessions_ended_total", "sessions with a nickname that ended", c.SessionsEnded),
