@@ -71,8 +71,8 @@ type (
 	Feed = replica.Feed
 	// Health is a node's health state and how long the node has been in it.
 	Health = incarnation.Health
-	// Standing is a node's health state, which determines whether it may act for its users.
-	Standing = incarnation.Standing
+	// HealthState is a node's health state, which determines whether it may act for its users.
+	HealthState = incarnation.HealthState
 )
 
 // Archive types.

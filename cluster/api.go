@@ -39,7 +39,7 @@ func (n *Node) Health() Health { return n.health.Health() }
 
 // Open returns a new seat that has no nickname yet. key is the key that the user authenticated with, and defaults to
 // the identity's first key. The node calls wake from one of its goroutines when the result of Seat.Holds changes,
-// when Health.Standing changes, and when the user's read position advances in another session. wake must not block.
+// when Health.State changes, and when the user's read position advances in another session. wake must not block.
 func (n *Node) Open(who id.Identity, key id.Fingerprint, wake func()) *Seat {
 	return n.seats.Open(who, key, wake)
 }
@@ -90,13 +90,13 @@ func (n *Node) Counts() Counts {
 		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(),
 		IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
 		SnapshotsInstalled: n.snapshotsInstalled.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
-		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: healthGauge(n.Health().Standing),
+		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), HealthState: healthGauge(n.Health().State),
 		Leads: boolGauge(leads && n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
 		ClockAhead: n.survey.LocalClockOffset().Milliseconds(),
 	}
 	if n.readiness.AwaitsLevel() { // the node may have a lease, but it serves no user
-		c.Standing = healthGauge(Starting)
+		c.HealthState = healthGauge(Starting)
 	}
 	up, lag := n.survey.VotersUpAndLag()
 	c.VotersUp, c.Lag = int64(up), lag.Milliseconds()

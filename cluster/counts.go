@@ -22,7 +22,7 @@ type Counts struct {
 	OutboxPending  int64 // commands in the stream that are not applied yet
 	Sessions       int64 // user sessions on this node
 	Leads          int64 // 1 while this node leads, else 0
-	Standing       int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
+	HealthState    int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
 	Term           int64 // raft's term, as this node knows it
 	Ready          int64 // 1 once the node has become ready (see Node.Ready), else 0
 	Level          int64 // the cluster's feature level, as this node knows it
@@ -43,7 +43,7 @@ type Counts struct {
 }
 
 // healthGauge converts a health state to its metric value. Existing values must never be renumbered.
-func healthGauge(s Standing) int64 {
+func healthGauge(s HealthState) int64 {
 	switch s {
 	case Serving:
 		return 0

@@ -259,7 +259,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.readiness.WatchSharedConfig(ctx) },
 		func() { n.reconciler.Run(ctx) },
 		func() { n.removal.Run(ctx) },
-		func() { n.discovery.Run(ctx, func() bool { return n.Health().Standing == Serving }) },
+		func() { n.discovery.Run(ctx, func() bool { return n.Health().State == Serving }) },
 		func() { membership.LogDepartures(ctx, n.env, n.view, n.machine) },
 	}
 }

@@ -71,7 +71,7 @@ func serverConfig() *ssh.ServerConfig {
 // first and a user with a key would become a guest.
 func (s *Server) authenticateWithoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
 	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
-	if !guests && s.Health().Standing != host.Starting && !s.LoginsSuspended() { // otherwise the session refuses the guest
+	if !guests && s.Health().State != host.Starting && !s.LoginsSuspended() { // otherwise the session refuses the guest
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}
 	return credential{key: id.Fingerprint(id.Guest(rand.Text()))}.permissions(), nil
@@ -102,7 +102,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errHandshakeTimeout)
 	defer cancel()
-	starting := s.Health().Standing == host.Starting
+	starting := s.Health().State == host.Starting
 	hc := s.gate.Conn(ctx, nc, admitted)
 	signer := rateLimitedSigner{s.hostKeys()[0], rate.NewLimiter(rate.Every(rekeyInterval), rekeyBurst), new(atomic.Bool)}
 	conf := *s.ssh

@@ -75,7 +75,7 @@ func (a *hostKeyAnnouncer) offerKeys(alive context.Context, wg *sync.WaitGroup) 
 	keys := a.conn.srv.hostKeys()
 	newest := describeKey(keys[len(keys)-1].PublicKey())
 	if newest == a.shown || newest == a.state().New {
-		if h := a.conn.srv.Health(); !a.announced && h.Standing == host.Serving && h.For >= keysCurrentAfter {
+		if h := a.conn.srv.Health(); !a.announced && h.State == host.Serving && h.For >= keysCurrentAfter {
 			a.announce(keys) // makes OpenSSH forget a retired key
 		}
 		a.announced = true

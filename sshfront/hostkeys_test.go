@@ -98,7 +98,7 @@ func startServerWithKeyRotation(t *testing.T, node *fakecluster.Node) (h *frontt
 	set("host")
 	return fronttest.StartServer(t, node, func(c *sshfront.Config) {
 		c.HostKeys, c.HostKeysChanged = func() []ssh.Signer { return *keys.Load() }, changed
-		c.Health = func() host.Health { return host.Health{Standing: host.Serving, For: time.Hour} }
+		c.Health = func() host.Health { return host.Health{State: host.Serving, For: time.Hour} }
 	}), set
 }
 
@@ -177,9 +177,9 @@ func TestStartingNodeRecordsLearnedHostKeyOnlyForAdmittedUser(t *testing.T) {
 			withNextHostKey(c)
 			c.Health = func() host.Health {
 				if caughtUp.Load() {
-					return host.Health{Standing: host.Serving}
+					return host.Health{State: host.Serving}
 				}
-				return host.Health{Standing: host.Starting}
+				return host.Health{State: host.Starting}
 			}
 		})
 		dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)
@@ -239,8 +239,8 @@ func TestOpenSessionsAreNotifiedOfNewHostKey(t *testing.T) {
 // from another node, an announcement without that key would make OpenSSH delete it.
 func TestPossiblyStaleNodeAnnouncesNoHostKeys(t *testing.T) {
 	for health, want := range map[host.Health]int32{
-		{Standing: host.Starting, For: time.Hour}: 0, {Standing: host.Waiting, For: time.Hour}: 0,
-		{Standing: host.Serving, For: time.Second}: 0, {Standing: host.Serving, For: time.Hour}: 1,
+		{State: host.Starting, For: time.Hour}: 0, {State: host.Waiting, For: time.Hour}: 0,
+		{State: host.Serving, For: time.Second}: 0, {State: host.Serving, For: time.Hour}: 1,
 	} {
 		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() host.Health { return health } })
 		c, announcements := dialAndCountAnnouncements(h, "alice", fronttest.OpenSSHVersion, true)

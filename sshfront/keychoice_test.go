@@ -347,7 +347,7 @@ func TestClosedServerLetsLibraryTryItsOtherKeys(t *testing.T) {
 		w.MustApply(w.N1.Inc, c)
 	}
 	for name, c := range map[string]struct {
-		standing      host.Standing
+		standing      host.HealthState
 		version, want string
 	}{
 		"a serving node":          {host.Serving, "SSH-2.0-Go", "alice"},
@@ -356,7 +356,7 @@ func TestClosedServerLetsLibraryTryItsOtherKeys(t *testing.T) {
 		"paramiko":                {host.Serving, "SSH-2.0-paramiko_2.12.0", "other"}, // the session then explains the allowlist
 	} {
 		h := fronttest.StartServer(t, w.N1, func(config *sshfront.Config) {
-			config.Health = func() host.Health { return host.Health{Standing: c.standing} }
+			config.Health = func() host.Health { return host.Health{State: c.standing} }
 		})
 		if got, err := logInWithKeys(h, c.version, "alice", "other", "removed", "alice"); err != nil || got != testkey.ID(c.want) {
 			t.Errorf("%s: logged in as %s, want %s: %v", name, got, c.want, err)

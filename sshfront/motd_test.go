@@ -29,7 +29,7 @@ func startTeamWithMotd(t *testing.T) (*fronttest.FakeHealthNode, *fronttest.Serv
 
 func TestLoginWithoutMajorityShowsMotdOnlyToAdmittedKey(t *testing.T) {
 	alice := testkey.ID("alice")
-	waiting := host.Health{Standing: host.Waiting, For: time.Minute}
+	waiting := host.Health{State: host.Waiting, For: time.Minute}
 	for name, c := range map[string]struct {
 		health    host.Health
 		commands  []fsm.Command
@@ -37,9 +37,9 @@ func TestLoginWithoutMajorityShowsMotdOnlyToAdmittedKey(t *testing.T) {
 		shown     bool
 	}{
 		"waiting":       {health: waiting, shown: true},
-		"lost":          {health: host.Health{Standing: host.Lost}, shown: true},
-		"starting":      {health: host.Health{Standing: host.Starting}},
-		"removed node":  {health: host.Health{Standing: host.Lost, Removed: true}},
+		"lost":          {health: host.Health{State: host.Lost}, shown: true},
+		"starting":      {health: host.Health{State: host.Starting}},
+		"removed node":  {health: host.Health{State: host.Lost, Removed: true}},
 		"after restore": {health: waiting, suspended: true},
 		"unlisted key":  {health: waiting, commands: []fsm.Command{fsm.Disallow{Identity: alice}}},
 		"banned user":   {health: waiting, commands: []fsm.Command{fsm.Ban{What: ban.Out, Subject: string(alice)}}},

@@ -45,7 +45,7 @@ func (c *conn) handleAccountRequest(r *ssh.Request) {
 // removed node cannot know that.
 func (c *conn) handleNodesRequest(r *ssh.Request) {
 	health := c.srv.Health()
-	if !r.WantReply || health.Standing == host.Starting || health.Removed || c.newClient().NotAdmitted() != "" {
+	if !r.WantReply || health.State == host.Starting || health.Removed || c.newClient().NotAdmitted() != "" {
 		reply(r, false)
 		return
 	}

@@ -203,9 +203,9 @@ func TestTerminalFailsOverWhenNodeLosesQuorum(t *testing.T) {
 	n1 := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Health = func() host.Health {
 			if cut.Load() {
-				return host.Health{Standing: host.ReadOnly, For: time.Minute}
+				return host.Health{State: host.ReadOnly, For: time.Minute}
 			}
-			return host.Health{Standing: host.Serving}
+			return host.Health{State: host.Serving}
 		}
 	})
 	n2 := fronttest.StartServer(t, w.N2, nil)

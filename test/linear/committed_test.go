@@ -65,7 +65,7 @@ func TestRestartedLeaderAppliesOnlyCommittedEntries(t *testing.T) {
 		if !old.Running() {
 			t.Fatalf("the old leader has stopped: %v", old.Err)
 		}
-		if h := old.Health(); h.Standing != cluster.Serving {
+		if h := old.Health(); h.State != cluster.Serving {
 			t.Errorf("the old leader's health is %+v", h)
 		}
 	})

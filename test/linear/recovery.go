@@ -137,7 +137,7 @@ func (w *testCluster) leader() *hostNode {
 	votes := map[string]int{}
 	var best *hostNode
 	for _, h := range w.allHosts() {
-		if h.Running() && h.Health().Standing != cluster.Starting {
+		if h.Running() && h.Health().State != cluster.Starting {
 			votes[h.Health().Leader]++
 		}
 	}

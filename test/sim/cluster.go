@@ -436,7 +436,7 @@ func (c *Cluster) Leader() *Node {
 				continue
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			if st := n.Status(ctx); st.Leader == n.Name && st.Quorum && n.Health().Standing == cluster.Serving {
+			if st := n.Status(ctx); st.Leader == n.Name && st.Quorum && n.Health().State == cluster.Serving {
 				leader = n
 			}
 			cancel()
@@ -459,7 +459,7 @@ func (c *Cluster) Await(what string, ok func() bool) {
 }
 
 // IsServing reports whether the node has a valid lease and serves its users.
-func (n *Node) IsServing() bool { return n.Health().Standing == cluster.Serving }
+func (n *Node) IsServing() bool { return n.Health().State == cluster.Serving }
 
 // Do proposes a command through the node and returns an error unless the answer is OK.
 func (n *Node) Do(cmd fsm.Command) error {

@@ -71,7 +71,7 @@ func TestDivergedReplicaStops(t *testing.T) {
 			if got := n.lobbyMessages()[1]; got != "the truth" {
 				t.Errorf("%s has %q", n.Name, got)
 			}
-			if h := n.Health().Standing; h != cluster.Serving {
+			if h := n.Health().State; h != cluster.Serving {
 				t.Errorf("%s has health %d", n.Name, h)
 			}
 		}

@@ -17,12 +17,12 @@ import (
 // healthRecorder records the health changes that one seat has seen.
 type healthRecorder struct {
 	mu    sync.Mutex
-	seen  []cluster.Standing
+	seen  []cluster.HealthState
 	since []time.Time
 }
 
 func (r *healthRecorder) record(n *cluster.Node) {
-	s := n.Health().Standing
+	s := n.Health().State
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.seen) == 0 || r.seen[len(r.seen)-1] != s {
@@ -30,7 +30,7 @@ func (r *healthRecorder) record(n *cluster.Node) {
 	}
 }
 
-func (r *healthRecorder) states() []cluster.Standing {
+func (r *healthRecorder) states() []cluster.HealthState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.seen)
@@ -91,7 +91,7 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 		for i, w := range seats {
 			got := w.states()
 			// After reconnecting, the node may pass through further states while it registers again.
-			want := []cluster.Standing{cluster.Serving, cluster.Waiting, cluster.ReadOnly, cluster.Lost}
+			want := []cluster.HealthState{cluster.Serving, cluster.Waiting, cluster.ReadOnly, cluster.Lost}
 			if len(got) < 5 || !slices.Equal(got[:4], want) || got[len(got)-1] != cluster.Serving {
 				t.Fatalf("seat %d was woken to see %v, want %v and in the end %d", i, got, want, cluster.Serving)
 			}
@@ -215,18 +215,18 @@ func TestOutageDurationSpansAllUnhealthyStates(t *testing.T) {
 		before := len(logs.nodeLines(away.Name))
 		c.Isolate(away)
 		cut := time.Now()
-		seen := map[cluster.Standing]bool{}
+		seen := map[cluster.HealthState]bool{}
 		last := cut // when the node was last serving
 		for time.Since(cut) < 33*time.Second || !away.IsServing() {
 			if time.Since(cut) > 33*time.Second {
 				c.Net.HealAll()
 			}
 			h := away.Health()
-			seen[h.Standing] = true
-			if h.Standing == cluster.Serving {
+			seen[h.State] = true
+			if h.State == cluster.Serving {
 				last = time.Now()
 			} else if d := h.Away - time.Since(last); d < -150*time.Millisecond || d > 150*time.Millisecond || h.For > h.Away {
-				t.Errorf("%v: away %v, for %v; it last served %v ago", h.Standing, h.Away, h.For, time.Since(last))
+				t.Errorf("%v: away %v, for %v; it last served %v ago", h.State, h.Away, h.For, time.Since(last))
 			}
 			time.Sleep(50 * time.Millisecond)
 		}

@@ -141,7 +141,7 @@ func TestSessionsSurviveShortPartition(t *testing.T) {
 		c.Isolate(away)
 		pending := postAsync(seat, "from the dark")
 		time.Sleep(6 * time.Second)
-		if got := away.Health().Standing; got != cluster.Waiting {
+		if got := away.Health().State; got != cluster.Waiting {
 			t.Errorf("cut off for 6 s it stands as %d, want %d", got, cluster.Waiting)
 		}
 		c.Net.HealAll()

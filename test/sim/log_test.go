@@ -286,14 +286,14 @@ func TestMetricsMatchEvents(t *testing.T) {
 		if got.SnapshotsTaken == 0 || got.Sessions != 1 || got.OutboxPending != 0 || got.LogBytes != -1 {
 			t.Errorf("%+v", got)
 		}
-		if got.Leads != 1 || got.Standing != 0 || got.Ready != 1 || got.Term != int64(n.Status(t.Context()).Term) {
+		if got.Leads != 1 || got.HealthState != 0 || got.Ready != 1 || got.Term != int64(n.Status(t.Context()).Term) {
 			t.Errorf("%+v", got)
 		}
 		_, _, _ = n.Feed().Next(0, 1)
 		c.Isolate(n)
 		pending := postAsync(seat, "in the dark")
 		time.Sleep(20 * time.Second)
-		if got := n.Counts(); got.Standing != 2 || got.Leads != 0 || got.Ready != 1 {
+		if got := n.Counts(); got.HealthState != 2 || got.Leads != 0 || got.Ready != 1 {
 			t.Errorf("in the dark: %+v", got)
 		}
 		if got := n.Counts(); got.OutboxPending != 1 || got.TimesReadOnly != 1 || got.TimesWaiting == 0 {

@@ -52,7 +52,7 @@ func (c *Cluster) requireWaiting(n *Node, reason string) {
 	if hasClosed(n.Admits()) || hasClosed(n.Ready()) {
 		c.T.Fatalf("%s admits users at level %d", n.Name, n.featureLevel())
 	}
-	if counts := n.Counts(); counts.Standing == 0 || counts.Ready != 0 {
+	if counts := n.Counts(); counts.HealthState == 0 || counts.Ready != 0 {
 		c.T.Fatalf("the metrics of %s say that it serves, so no alert rings", n.Name)
 	}
 	if got := n.Status(c.T.Context()).Awaits; !strings.Contains(got, reason) {

@@ -24,7 +24,7 @@ import (
 func assertRemovedNodeExits(t *testing.T, c *Cluster, removed *Node, since time.Time) {
 	t.Helper()
 	c.Await(removed.Name+" ends its sessions", func() bool {
-		return !removed.Running() || removed.Health().Standing == cluster.Lost
+		return !removed.Running() || removed.Health().State == cluster.Lost
 	})
 	if took := time.Since(since); took > 2*time.Second {
 		t.Errorf("%s ended its sessions after %v", removed.Name, took)
@@ -154,7 +154,7 @@ func TestRemovedVoterKeepsVotingWhileNeededForQuorum(t *testing.T) {
 					c.Await("it serves", remaining.IsServing)
 					at := time.Now()
 					c.must(remaining.Do(fsm.RemoveMember{Node: removed.ID}))
-					c.Await("it ends its sessions", func() bool { return removed.Health().Standing == cluster.Lost })
+					c.Await("it ends its sessions", func() bool { return removed.Health().State == cluster.Lost })
 					if took := time.Since(at); took > time.Second {
 						t.Errorf("it ended its sessions after %v", took)
 					}

@@ -63,7 +63,7 @@ func TestNicknameEntersGraceAfterIsolatedNodeLeaseExpires(t *testing.T) {
 		if gone := time.Since(renewed); gone < 10*time.Second || gone > 21*time.Second {
 			t.Errorf("alice left held after %v, want 10 s to 21 s", gone)
 		}
-		if h := leader.Health().Standing; h < cluster.ReadOnly {
+		if h := leader.Health().State; h < cluster.ReadOnly {
 			t.Errorf("the isolated node still reports health %d", h)
 		}
 		if _, a := claimNick(t, other, mallory, "alice"); a.Code != fsm.Taken {

@@ -48,7 +48,7 @@ func TestStalledNodeBehavesAsIfCutOff(t *testing.T) {
 				if other.nickHeldCondition("alice")() {
 					t.Error("the stalled node still renews its nicknames")
 				}
-				if h := stalled.Health(); h.Standing != cluster.ReadOnly || !h.DiskStalled || h.Leader != "" {
+				if h := stalled.Health(); h.State != cluster.ReadOnly || !h.DiskStalled || h.Leader != "" {
 					t.Errorf("its health is %+v", h)
 				}
 				if n := stalled.Counts(); n.Leads != 0 || n.DiskStalled < 18_000 || n.DiskStalled > 22_000 {

@@ -55,7 +55,7 @@ func startNode(t *rapid.T, level uint64) *node {
 		HostKeys: func() []ssh.Signer { return hostKeys },
 		Config: host.Config{
 			NodeName: "n1", Cluster: n, Archive: &n.log.Archive, Now: time.Now,
-			Health: func() host.Health { return host.Health{Standing: host.Serving} },
+			Health: func() host.Health { return host.Health{State: host.Serving} },
 		},
 	})
 	n.must(err)

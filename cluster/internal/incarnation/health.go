@@ -36,7 +36,7 @@ type HealthMonitor struct {
 
 // healthSample is the health of a node at one moment. It is immutable.
 type healthSample struct {
-	state       Standing
+	state       HealthState
 	since       time.Duration // when the node entered the current state, on the boot clock
 	lastServing time.Duration // when the node was last serving, or else when the process started, on the boot clock
 	at          time.Duration // when this sample was taken, on the boot clock
@@ -212,7 +212,7 @@ func (h healthInputs) after(d time.Duration) healthInputs {
 	return h
 }
 
-func (h healthInputs) healthState() Standing {
+func (h healthInputs) healthState() HealthState {
 	lease := h.ttl
 	if h.lease > 0 {
 		lease = min(lease, h.lease) // a longer ttl applies only from the next renewal on
@@ -237,7 +237,7 @@ func (h healthInputs) healthState() Standing {
 func (m *HealthMonitor) Health() Health {
 	v := m.currentSample(false)
 	now := m.env.Clock.Boot()
-	h := Health{Standing: v.state, For: now - v.since, Removed: v.removed, Leader: v.leader, DiskStalled: v.diskStall > 0}
+	h := Health{State: v.state, For: now - v.since, Removed: v.removed, Leader: v.leader, DiskStalled: v.diskStall > 0}
 	if v.state != Serving {
 		h.Away = now - v.lastServing
 	}
@@ -246,33 +246,33 @@ func (m *HealthMonitor) Health() Health {
 
 // LastHealthState returns the health state from the latest sample. Unlike Health, it never waits for the state
 // machine's lock.
-func (m *HealthMonitor) LastHealthState() Standing { return m.newest.Load().state }
+func (m *HealthMonitor) LastHealthState() HealthState { return m.newest.Load().state }
 
-// Standing is a node's health state, which determines whether it may act for its users. Each node computes its own
+// HealthState is a node's health state, which determines whether it may act for its users. Each node computes its own
 // state locally.
-type Standing byte
+type HealthState byte
 
 // The health states of a node. Serving, Waiting, ReadOnly and Lost are ordered from best to worst.
 const (
-	Starting Standing = iota // the node's incarnation is not registered yet
-	Serving                  // connected to a leader, with a valid lease
-	Waiting                  // no leader is known or an answer has taken over 2 s, so user input is queued
-	ReadOnly                 // the node's lease may have expired, so the node must not act for its users
-	Lost                     // both the lease and the grace period may have expired, or the node was removed; other users may have claimed its nicknames
+	Starting HealthState = iota // the node's incarnation is not registered yet
+	Serving                     // connected to a leader, with a valid lease
+	Waiting                     // no leader is known or an answer has taken over 2 s, so user input is queued
+	ReadOnly                    // the node's lease may have expired, so the node must not act for its users
+	Lost                        // both the lease and the grace period may have expired, or the node was removed; other users may have claimed its nicknames
 )
 
 // String returns the name of the health state, as used in log messages.
-func (s Standing) String() string {
+func (s HealthState) String() string {
 	return [...]string{"starting", "serving", "waiting", "read-only", "lost"}[s]
 }
 
 // Health is a node's health state and how long the node has been in it.
 type Health struct {
-	Standing Standing
-	For      time.Duration // time since the node entered the current state
-	Away     time.Duration // time since the node last served users, or since the process started; zero while it is serving
-	Removed  bool          // the node is no longer a member, so it is in the Lost state, its sessions have ended, and their nicknames are in the grace period
-	Leader   string        // name of the leader; empty if none is known
+	State   HealthState
+	For     time.Duration // time since the node entered the current state
+	Away    time.Duration // time since the node last served users, or since the process started; zero while it is serving
+	Removed bool          // the node is no longer a member, so it is in the Lost state, its sessions have ended, and their nicknames are in the grace period
+	Leader  string        // name of the leader; empty if none is known
 
 	DiskStalled bool // the node does not serve because it waits for its disk
 }
@@ -330,8 +330,8 @@ const logWaitingAfter = 1500 * time.Millisecond
 
 // loggedHealth records what was last logged about the node's health.
 type loggedHealth struct {
-	last        Standing      // health state at the previous call of logHealthChange
-	logged      Standing      // last health state that was logged
+	last        HealthState   // health state at the previous call of logHealthChange
+	logged      HealthState   // last health state that was logged
 	lastServing time.Duration // when the node was last serving before the outage, on the boot clock
 	diskStall   time.Duration // how long the disk had been stalled at the previous call of logHealthChange
 }

@@ -17,7 +17,7 @@ func TestHealthStateDependsOnLeaseAndLeader(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		with func(*healthInputs)
-		want Standing
+		want HealthState
 	}{
 		{"all is well", func(*healthInputs) {}, Serving},
 		{"nothing was registered", func(e *healthInputs) { e.started = false }, Starting},
@@ -48,7 +48,7 @@ func TestOutageIsLoggedOnceWithDuration(t *testing.T) {
 	const s = time.Second
 	type step struct {
 		at time.Duration
-		is Standing
+		is HealthState
 	}
 	for _, c := range []struct {
 		name  string

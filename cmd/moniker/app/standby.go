@@ -58,7 +58,7 @@ func (*standbyNode) View(func(*fsm.State)) {}
 func (*standbyNode) Ready() <-chan struct{} { return nil }
 
 // Health implements monitor.Node.
-func (*standbyNode) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
+func (*standbyNode) Health() cluster.Health { return cluster.Health{State: cluster.Starting} }
 
 // Copies implements monitor.Node. It returns false, because a standby node is not copying a cluster's data.
 func (*standbyNode) Copies() bool { return false }

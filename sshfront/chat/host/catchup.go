@@ -46,7 +46,7 @@ func (c *Client) MustReconnect() bool {
 // snapshot, which lacks newer keys and may contain text that has since been erased. A node that has lost its majority
 // still shows its users what it knew, but cannot know that a key is still not admitted.
 func (c *Client) isStateTooOld() bool {
-	standing := c.host.Health().Standing
+	standing := c.host.Health().State
 	return standing == Starting || (standing != Serving && !c.isAdmitted())
 }
 
@@ -70,7 +70,7 @@ func (c *Client) notCaughtUpError() *End {
 // a spare server. It returns zero unless the node admits the client. The state of a starting or removed node may admit
 // a key that was removed long ago, so such a node returns zero too.
 func (c *Client) Motd() (m setting.Motd) {
-	if health := c.host.Health(); health.Standing == Starting || health.Removed {
+	if health := c.host.Health(); health.State == Starting || health.Removed {
 		return m
 	}
 	var admission admissionResult

@@ -36,25 +36,25 @@ type Cluster interface {
 	Feed() Feed
 }
 
-// Standing is the health level of a node, which says how well it can serve its users.
-type Standing byte
+// HealthState is the health level of a node, which says how well it can serve its users.
+type HealthState byte
 
 // These are the health levels, from best to worst.
 const (
-	Serving  Standing = iota + 1 // commands are proposed normally
-	Waiting                      // there is no majority, and commands wait on this node
-	ReadOnly                     // the lease may have expired, so users can only read
-	Lost                         // nicknames may have new owners, so sessions must end
-	Starting                     // the node has not served yet
+	Serving  HealthState = iota + 1 // commands are proposed normally
+	Waiting                         // there is no majority, and commands wait on this node
+	ReadOnly                        // the lease may have expired, so users can only read
+	Lost                            // nicknames may have new owners, so sessions must end
+	Starting                        // the node has not served yet
 )
 
 // Health describes the current health of a node.
 type Health struct {
-	Standing Standing
-	For      time.Duration // time since the health level last changed
-	Away     time.Duration // time since the node stopped serving
-	Removed  bool          // an operator removed the node from the cluster; the health level is then Lost
-	Leader   string        // the name of the leader, or ""
+	State   HealthState
+	For     time.Duration // time since the health level last changed
+	Away    time.Duration // time since the node stopped serving
+	Removed bool          // an operator removed the node from the cluster; the health level is then Lost
+	Leader  string        // the name of the leader, or ""
 
 	DiskStalled bool // the node does not serve because it waits for its disk
 }

@@ -103,7 +103,7 @@ func (c *Client) fallbackNick() lease.Nick {
 // An error means that the command must exit.
 func (s *CommandSession) Keep(ctx context.Context, suspended bool) (retryAt time.Time, err error) {
 	health := s.client.host.Health()
-	if !s.Named() && !suspended && health.Standing == Serving {
+	if !s.Named() && !suspended && health.State == Serving {
 		if err := s.Open(ctx); err != nil && !errors.Is(err, ErrUnsent) {
 			return retryAt, err
 		}

@@ -15,9 +15,9 @@ import (
 const outageNoticeDelay = 1500 * time.Millisecond
 
 // outageLevel returns the health level to report to users, or zero if there is nothing to report.
-func (h Health) outageLevel() Standing {
-	if h.Standing == ReadOnly || h.Standing == Lost || (h.Standing == Waiting && h.For >= outageNoticeDelay) {
-		return h.Standing
+func (h Health) outageLevel() HealthState {
+	if h.State == ReadOnly || h.State == Lost || (h.State == Waiting && h.For >= outageNoticeDelay) {
+		return h.State
 	}
 	return 0
 }
@@ -44,7 +44,7 @@ func (h *Host) NoAnswer() *lang.Phrase {
 // Trouble returns the reason why the node cannot accept a terminal session now. It returns "" if the node accepts
 // sessions.
 func (h *Host) Trouble() string {
-	if is := h.Health(); is.outageLevel() > 0 || is.Standing == Starting {
+	if is := h.Health(); is.outageLevel() > 0 || is.State == Starting {
 		return h.NoMajority()
 	}
 	if h.LoginsSuspended() {
@@ -73,7 +73,7 @@ func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majori
 // Outage tracks which warnings one client has been shown while its node cannot reach a majority or waits for its
 // disk. It is zero while the node is serving.
 type Outage struct {
-	Level Standing // worst level so far: Waiting, ReadOnly or Lost
+	Level HealthState // worst level so far: Waiting, ReadOnly or Lost
 	Began time.Time
 	Next  time.Time // when to call Follow again even without a wake-up; zero means never
 	Disk  bool      // the node's disk has stalled during the outage
@@ -101,10 +101,10 @@ func (o *Outage) Follow(h Health, now time.Time) (worse, over bool, lasted time.
 			o.Began = now.Add(-max(h.For, h.Away))
 		}
 		o.Level, worse = level, true
-	case h.Standing == Serving && o.Level > 0:
+	case h.State == Serving && o.Level > 0:
 		over, lasted = true, now.Sub(o.Began)
 		*o = Outage{}
-	case h.Standing == Waiting && level == 0:
+	case h.State == Waiting && level == 0:
 		o.Next = now.Add(outageNoticeDelay - h.For)
 	}
 	if o.Level > 0 {

@@ -82,7 +82,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&l.Glance, 500*time.Millisecond)
 	setDefault(&l.Paste, time.Second)
 	if c.Health == nil {
-		c.Health = func() Health { return Health{Standing: Serving} }
+		c.Health = func() Health { return Health{State: Serving} }
 	}
 	if c.Others == nil {
 		c.Others = func(string, string) []string { return nil }

@@ -63,7 +63,7 @@ func (a *Attachment) Check() error {
 	if !a.Access.Live || !holds.Attached || a.Access.cursor != h.Cluster.Feed().Head() {
 		a.RefreshAccess()
 	}
-	if a.Access.Live && holds.Refused == nil && h.Health().Standing != Lost {
+	if a.Access.Live && holds.Refused == nil && h.Health().State != Lost {
 		return nil
 	}
 	switch end := a.WhyEnded(); {
@@ -72,7 +72,7 @@ func (a *Attachment) Check() error {
 			a.TurnAway()
 		}
 		return end
-	case h.Health().Standing == Lost:
+	case h.Health().State == Lost:
 		return &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has been cut off for too long. Connect to another node.", h.NodeName)}
 	case holds.Attached || holds.Refused == nil:
 		return nil

@@ -20,7 +20,7 @@ func newPusher(c Config) *push.Pusher {
 		switch h := c.Health(); {
 		case h.Leader != "" && h.Leader != c.NodeName:
 			return push.Follower
-		case h.Leader != "" && h.Standing == Serving:
+		case h.Leader != "" && h.State == Serving:
 			return push.Leader
 		}
 		return push.Undecided

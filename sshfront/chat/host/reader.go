@@ -42,7 +42,7 @@ func (h *Host) CatchUpTo(ctx context.Context, e id.Event) (now id.Event, ok bool
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	ok = h.Health().Standing == Serving && h.Cluster.Read(ctx) == nil
+	ok = h.Health().State == Serving && h.Cluster.Read(ctx) == nil
 	return h.currentPosition().Event, ok
 }
 

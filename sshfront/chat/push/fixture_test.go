@@ -74,10 +74,10 @@ func (f *fixture) subscribe(name, value string) {
 	f.ApplyAsUser(name, fsm.SetPush{Value: value, Topic: "topic-of-" + name})
 }
 
-func (f *fixture) setHealth(leader string, s host.Standing) {
+func (f *fixture) setHealth(leader string, s host.HealthState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.health = host.Health{Leader: leader, Standing: s}
+	f.health = host.Health{Leader: leader, State: s}
 }
 
 // answerWith sets how ntfy answers. A push is accepted if the handler is nil or sends nothing.

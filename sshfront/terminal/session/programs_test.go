@@ -19,12 +19,12 @@ func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		var standing atomic.Int32
 		standing.Store(int32(host.Serving))
-		health := func() host.Health { return host.Health{Standing: host.Standing(standing.Load())} }
+		health := func() host.Health { return host.Health{State: host.HealthState(standing.Load())} }
 		h := NewHost(host.Config{NodeName: "n2", Cluster: r.cluster, Archive: r.host.Archive, Health: health})
 		carol, dave := connect(h, "carol", idOf("carol").First()), connectWithTerminal(h, "dave", idOf("dave").First(), &screen.Terminal{})
 		defer carol.hangUp()
 		defer dave.hangUp()
-		becomes := func(s host.Standing) {
+		becomes := func(s host.HealthState) {
 			synctest.Wait()
 			standing.Store(int32(s))
 			for _, seat := range r.cluster.Seats() {

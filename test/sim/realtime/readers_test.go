@@ -43,7 +43,7 @@ func TestReadLockOnLeaderDoesNotBlockOtherNodes(t *testing.T) {
 			}
 		}
 	})
-	if health := other.Health().Standing; health == cluster.ReadOnly || !seat.Holds().Attached {
+	if health := other.Health().State; health == cluster.ReadOnly || !seat.Holds().Attached {
 		t.Errorf("the other node has lost its lease: %v", health)
 	}
 }

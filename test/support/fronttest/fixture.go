@@ -88,15 +88,15 @@ func (f *Fixture) AssertLogged(want string) {
 
 func (f *Fixture) health() host.Health {
 	if f.Removed.Load() {
-		return host.Health{Standing: host.Lost, Removed: true}
+		return host.Health{State: host.Lost, Removed: true}
 	}
 	if f.Starting.Load() {
-		return host.Health{Standing: host.Starting}
+		return host.Health{State: host.Starting}
 	}
 	if since := f.quorumLostAt.Load(); since != nil {
-		return host.Health{Standing: host.Waiting, For: time.Since(*since), Away: time.Since(*since)}
+		return host.Health{State: host.Waiting, For: time.Since(*since), Away: time.Since(*since)}
 	}
-	return host.Health{Standing: host.Serving}
+	return host.Health{State: host.Serving}
 }
 
 // SetQuorum makes n1 lose or regain its quorum.

@@ -27,7 +27,7 @@ func NewFakeHealthNode(t *testing.T) (*FakeHealthNode, *Server) {
 // NewFakeHealthNodeWithLimits starts a server with changed limits on a node whose health the test sets.
 func NewFakeHealthNodeWithLimits(t *testing.T, limit func(*host.Limits)) (*FakeHealthNode, *Server) {
 	w := fakecluster.New(t)
-	m := &FakeHealthNode{SeatTrackingNode: &SeatTrackingNode{Node: w.N1}, H: host.Health{Standing: host.Serving}}
+	m := &FakeHealthNode{SeatTrackingNode: &SeatTrackingNode{Node: w.N1}, H: host.Health{State: host.Serving}}
 	return m, StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Cluster, c.Health = m.SeatTrackingNode, m.health
 		limit(&c.Limits)
@@ -41,13 +41,13 @@ func (n *FakeHealthNode) health() host.Health {
 }
 
 // SetHealth sets the node's health and wakes all seats.
-func (n *FakeHealthNode) SetHealth(s host.Standing, since time.Duration) {
-	n.setHealth(host.Health{Standing: s, For: since})
+func (n *FakeHealthNode) SetHealth(s host.HealthState, since time.Duration) {
+	n.setHealth(host.Health{State: s, For: since})
 }
 
 // StallDisk makes the node wait for its disk until SetHealth is called.
 func (n *FakeHealthNode) StallDisk(since time.Duration) {
-	n.setHealth(host.Health{Standing: host.Waiting, For: since, DiskStalled: true})
+	n.setHealth(host.Health{State: host.Waiting, For: since, DiskStalled: true})
 }
 
 func (n *FakeHealthNode) setHealth(h host.Health) {

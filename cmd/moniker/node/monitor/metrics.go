@@ -20,15 +20,15 @@ func AddNodeMetrics(e *Exporter, n *cluster.Node, dir, clusterID, release string
 
 // These are values of moniker_standing.
 const (
-	standingServing  = 0
-	standingStarting = 4
+	healthServing  = 0
+	healthStarting = 4
 )
 
 // withSuspension reports a serving node as starting while logins are suspended, so that the alert for a node that
 // cannot serve its users rings.
 func withSuspension(c cluster.Counts, view func(func(*fsm.State))) cluster.Counts {
-	if c.Standing == standingServing && fsm.Query(view, (*fsm.State).LoginsSuspended) {
-		c.Standing = standingStarting
+	if c.HealthState == healthServing && fsm.Query(view, (*fsm.State).LoginsSuspended) {
+		c.HealthState = healthStarting
 	}
 	return c
 }
@@ -87,7 +87,7 @@ func nodeMetrics(c cluster.Counts) []Metric {
 		gauge("moniker_voters", "voters known to this node", c.Voters),
 		gauge("moniker_voters_up", "voters that answered in the last seconds, including this node", c.VotersUp),
 		lag,
-		gauge("moniker_standing", "node state: 0 serving, 1 waiting for a majority, 2 read-only, 3 lost or removed, 4 starting", c.Standing),
+		gauge("moniker_standing", "node state: 0 serving, 1 waiting for a majority, 2 read-only, 3 lost or removed, 4 starting", c.HealthState),
 		gauge("moniker_term", "raft term known to this node", c.Term),
 		gauge("moniker_ready", "1 once this node has served users", c.Ready),
 		gauge("moniker_feature_level", "feature level of the cluster", c.Level),

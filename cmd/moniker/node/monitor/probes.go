@@ -66,7 +66,7 @@ func notReadyReason(n Node, stopping <-chan struct{}) string {
 	default:
 		return "starting: " + cmp.Or(n.Awaits(), "not in touch with a majority of the nodes yet")
 	}
-	switch health.Standing {
+	switch health.State {
 	case cluster.Serving:
 		return ""
 	case cluster.Waiting:

@@ -23,15 +23,15 @@ func TestReadinessTracksNodeHealthWhileLivenessStaysOK(t *testing.T) {
 	ready := ReadinessHandler(n, stopping)
 	want(ready, 503, "starting: not in touch with a majority of the nodes yet")
 	close(n.ready)
-	for standing, reason := range map[cluster.Standing]string{
+	for standing, reason := range map[cluster.HealthState]string{
 		cluster.Waiting: "waiting for the leader", cluster.ReadOnly: "read-only: no majority",
 		cluster.Lost: "lost: the cluster has ended this node's lease", cluster.Starting: "starting",
 	} {
-		n.health.Standing = standing
+		n.health.State = standing
 		want(ready, 503, reason)
 		want(LivenessHandler(n), 200, "ok")
 	}
-	n.health.Standing = cluster.Serving
+	n.health.State = cluster.Serving
 	want(ready, 200, "ready")
 	close(stopping)
 	want(ready, 503, "stopping")
@@ -42,7 +42,7 @@ func TestSuspendedLoginsAreReportedButDoNotBlockReadiness(t *testing.T) {
 		const note = ", but logins are suspended after a restore: see moniker admin status"
 		n := newFakeNode(t)
 		n.log.State.SuspendLogins()
-		n.health.Standing = cluster.Serving
+		n.health.State = cluster.Serving
 		close(n.ready)
 		w := httptest.NewRecorder()
 		ReadinessHandler(n, nil).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))

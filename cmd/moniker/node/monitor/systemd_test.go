@@ -24,7 +24,7 @@ func TestSystemdNotificationsTrackNodeLifecycle(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNode(t)
-				n.health.Standing = cluster.Serving
+				n.health.State = cluster.Serving
 				var notifications []string
 				stopping, ended, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
 				m := systemdNotifier{func(state string) { notifications = append(notifications, state) }, 36 * time.Second}
@@ -54,7 +54,7 @@ type mutableHealthNode struct {
 }
 
 func (n *mutableHealthNode) Health() cluster.Health {
-	return cluster.Health{Standing: n.health.Load().(cluster.Standing)}
+	return cluster.Health{State: n.health.Load().(cluster.HealthState)}
 }
 
 func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
@@ -66,7 +66,7 @@ func TestSystemdStatusShowsQuorumLoss(t *testing.T) {
 		notifications := make(chan string)
 		go systemdNotifier{notify: func(state string) { notifications <- state }}.run(n, nil, t.Context().Done())
 		got := []string{<-notifications, <-notifications}
-		for _, standing := range []cluster.Standing{cluster.Waiting, cluster.ReadOnly, cluster.Serving} {
+		for _, standing := range []cluster.HealthState{cluster.Waiting, cluster.ReadOnly, cluster.Serving} {
 			n.health.Store(standing)
 			got = append(got, <-notifications)
 		}

@@ -222,7 +222,7 @@ func TestRemovedNodeNotifiesItsUsers(t *testing.T) {
 	m, h := fronttest.NewFakeHealthNode(t)
 	alice := h.LogInToLobby("alice")
 	m.Mu.Lock()
-	m.H = host.Health{Standing: host.Lost, Removed: true}
+	m.H = host.Health{State: host.Lost, Removed: true}
 	m.Mu.Unlock()
 	m.Seat().Wake()
 	alice.WaitForText("--  n1 was removed from the cluster. alice stays yours for at least")

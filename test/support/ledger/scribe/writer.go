@@ -200,7 +200,7 @@ func (w *Writer) propose(op *ledger.Op, cmd fsm.Command) id.Event {
 	op.Outcome = outcome
 	switch {
 	case outcome != ledger.Done:
-		if w.node.Health().Standing != cluster.Serving || outcome == ledger.Unknown {
+		if w.node.Health().State != cluster.Serving || outcome == ledger.Unknown {
 			defer w.Leave()
 		}
 	case !at.IsZero():
