@@ -48,7 +48,7 @@ func (c SetBot) run(t *tx) Answer {
 	switch {
 	case s.Identity.Guest():
 		return refuse(NoKey)
-	case !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0):
+	case !bot.ValidCommands(c.Commands) || (!c.Bot && len(c.Commands) > 0):
 		return refuse(BadName)
 	case !c.Bot && existing.Marked:
 		return refuse(NotOperator)

@@ -104,7 +104,7 @@ func TestSetBotRejectsInvalidCommandsAndGuests(t *testing.T) {
 	st, _, b, _, token := newBotHarness(t)
 	inc := incA + 200
 	for _, names := range [][]string{{""}, {"Remind"}, {"5m"}, {"re mind"}, {"é"}, {"a", "a"}, {strings.Repeat("a", bot.MaxName+1)}} {
-		if c := (SetBot{b, token, true, botCommands(names...)}); bot.Whole(c.Commands) {
+		if c := (SetBot{b, token, true, botCommands(names...)}); bot.ValidCommands(c.Commands) {
 			t.Errorf("%q are names", names)
 		} else if Readable(c) {
 			st.wantRefused(inc, c, BadName)

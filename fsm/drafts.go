@@ -37,7 +37,7 @@ func (c KeepDraft) run(t *tx) Answer {
 		return a
 	case s.Identity.Guest():
 		return refuse(NoKey)
-	case !c.Draft.Whole():
+	case !c.Draft.Valid():
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: draft.MaxBytes}}
 	case t.meta.level < 3:
 		t.drafts.Keep(t.Turn, s.Identity, c.Draft)

@@ -130,7 +130,7 @@ func (c ReserveName) serializeFields(x *wire.Coder) Command {
 }
 
 func (c ReserveName) run(t *tx) Answer {
-	if !room.Sound(c.Owner) || !c.Nick.Whole() {
+	if !room.Sound(c.Owner) || !c.Nick.Valid() {
 		return refuse(BadName)
 	}
 	owner, a, ok := t.resolveUser(c.Owner)
@@ -233,7 +233,7 @@ func (c RenameName) serializeFields(x *wire.Coder) Command {
 func (c RenameName) run(t *tx) Answer {
 	old := t.lease.Name(c.Key)
 	switch {
-	case !c.To.Whole():
+	case !c.To.Valid():
 		return refuse(BadName)
 	case old.State == lease.Free:
 		return refuse(NoSuchName)
@@ -273,7 +273,7 @@ func (c RefuseName) serializeFields(x *wire.Coder) Command {
 func (c RefuseName) run(t *tx) Answer {
 	row := newBlockedNickRow(c.Nick, "", c.By)
 	switch {
-	case !c.Nick.Whole():
+	case !c.Nick.Valid():
 		return refuse(BadName)
 	case t.refused.Has(row.ID):
 		return Answer{Code: OK}

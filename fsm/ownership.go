@@ -83,7 +83,7 @@ func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (A
 // checkLogin reports whether the Attach is valid and its user may log in, and returns the refusal if not. It repeats
 // the proposing node's check of the login key, because the key may have moved to another identity in the meantime.
 func (c Attach) checkLogin(t *tx) (Answer, bool) {
-	if c.Session.Incarnation != t.from || !room.Sound(c.Identity) || !c.Nick.Whole() {
+	if c.Session.Incarnation != t.from || !room.Sound(c.Identity) || !c.Nick.Valid() {
 		return refuse(BadName), false
 	}
 	if t.hasSession(c.Session) {
@@ -153,7 +153,7 @@ func (c Claim) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSession)
 	}
-	if !c.Nick.Whole() {
+	if !c.Nick.Valid() {
 		return refuse(BadName)
 	}
 	vacated := ""

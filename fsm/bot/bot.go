@@ -26,7 +26,7 @@ const (
 
 // Command is a slash command that a bot offers.
 type Command struct {
-	Name  string // the command name without the slash; the Whole function validates it
+	Name  string // the command name without the slash; the ValidCommands function validates it
 	Usage string // the arguments; may be empty
 	Help  string
 }
@@ -38,9 +38,9 @@ func (c *Command) Code(x *wire.Coder) {
 	wire.String(x, &c.Help, MaxHelp)
 }
 
-// Whole reports whether a list of commands is valid. The list may have at most MaxCommands entries. Each name must be
+// ValidCommands reports whether a list of commands is valid. The list may have at most MaxCommands entries. Each name must be
 // unique, begin with a letter, and consist of lower-case letters, digits and hyphens.
-func Whole(all []Command) bool {
+func ValidCommands(all []Command) bool {
 	for i, c := range all {
 		if !isValidCommandName(c.Name) || slices.ContainsFunc(all[:i], func(o Command) bool { return o.Name == c.Name }) {
 			return false
@@ -186,7 +186,7 @@ func (t *Table) Parts() []table.Part {
 // Check returns an error for the first violated invariant, or nil. No bot mark may be newer than the applied index.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
-		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {
+		if b.Since > applied || b.ID.Guest() || !ValidCommands(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {
 			return fmt.Errorf("bot: %s was marked by entry %d after entry %d, and offers %+v", b.ID, b.Since, applied, b.Commands)
 		}
 	}

@@ -44,9 +44,9 @@ type Text struct {
 	Lines []string // the line in the prompt, followed by the queued lines
 }
 
-// Whole reports whether t is valid. A valid Text has a place and at least one line, and stays within MaxLines and
+// Valid reports whether t is valid. A valid Text has a place and at least one line, and stays within MaxLines and
 // MaxBytes.
-func (t Text) Whole() bool {
+func (t Text) Valid() bool {
 	return t.Place != "" && len(t.Lines) > 0 && len(t.Lines) <= MaxLines && t.byteLen() <= MaxBytes
 }
 
@@ -262,7 +262,7 @@ func (t *Table) Check(applied id.Index) error {
 	for _, r := range t.drafts.Sorted() {
 		all := r.all()
 		for i, d := range all {
-			if d.Kept > applied || !d.Whole() || d.Who != r.Who || findDraft(all, d.Kept) != i {
+			if d.Kept > applied || !d.Valid() || d.Who != r.Who || findDraft(all, d.Kept) != i {
 				return fmt.Errorf("draft: %s has %d lines of %d bytes, kept by entry %d after entry %d", d.Who, len(d.Lines), d.byteLen(), d.Kept, applied)
 			}
 		}

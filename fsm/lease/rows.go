@@ -127,8 +127,8 @@ func (n *Nick) Code(x *wire.Coder) {
 	wire.String(x, &n.Skeletons[1], MaxSkeleton)
 }
 
-// Whole reports whether the nickname is valid, meaning that none of its fields is empty.
-func (n Nick) Whole() bool {
+// Valid reports whether the nickname is valid, meaning that none of its fields is empty.
+func (n Nick) Valid() bool {
 	return n.Display != "" && n.Key != "" && n.Skeletons[0] != "" && n.Skeletons[1] != ""
 }
 

@@ -88,7 +88,7 @@ func (t *Table) checkNames(names iter.Seq[nameRow]) error {
 			return fmt.Errorf("lease: %q has token %d (also %q; newest is %d)", n.Key(), n.Token, other, t.lastToken)
 		}
 		tokens[n.Token] = n.Key()
-		if !n.Whole() || n.Owner == "" {
+		if !n.Valid() || n.Owner == "" {
 			return fmt.Errorf("lease: %q of %q is not whole", n.Key(), n.Owner)
 		}
 		if n.Owner.Guest() && (n.Registered || len(n.Sessions) == 0) {

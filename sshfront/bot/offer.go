@@ -27,7 +27,7 @@ func (j *requestJob) registerCommands() (requestPlan, error) {
 		}
 		c.Commands = append(c.Commands, o)
 	}
-	if !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
+	if !bot.ValidCommands(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
 		return requestPlan{}, refusal{codeBadRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
 	}
 	return requestPlan{change: chat.Change{Command: c.By}}, nil

@@ -102,7 +102,7 @@ func (d *draftManager) saveToCluster(all []queue.Draft) {
 		for _, u := range p.Lines {
 			text.Lines = append(text.Lines, u.Encode())
 		}
-		for len(text.Lines) > 0 && !text.Whole() {
+		for len(text.Lines) > 0 && !text.Valid() {
 			text.Lines = text.Lines[:len(text.Lines)-1]
 		}
 		if len(text.Lines) > 0 {
