@@ -122,7 +122,7 @@ func (c Allow) serializeFields(x *wire.Coder) Command {
 }
 
 func (c Allow) run(t *tx) Answer {
-	if !room.Sound(c.Identity) {
+	if !room.ValidPartner(c.Identity) {
 		return refuse(BadName)
 	}
 	who, a, ok := t.resolveUser(c.Identity)

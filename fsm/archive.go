@@ -129,7 +129,7 @@ func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 	switch a, newer := RefuseNewer(ForgetPerson{}, s.meta.level); {
 	case newer:
 		return nil, a
-	case !room.Sound(named):
+	case !room.ValidPartner(named):
 		return nil, refuse(BadName)
 	case !admitted && who != named:
 		return nil, refuse(KeyDenied)

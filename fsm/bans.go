@@ -243,7 +243,7 @@ func (c Ban) serializeFields(x *wire.Coder) Command {
 
 func (c Ban) run(t *tx) Answer {
 	who, network := id.Identity(c.Subject), ban.Network(c.Subject)
-	if (network && c.What != ban.Out) || (!network && !room.Sound(who)) {
+	if (network && c.What != ban.Out) || (!network && !room.ValidPartner(who)) {
 		return refuse(BadName)
 	}
 	if !network {

@@ -91,7 +91,7 @@ func (t *tx) clearUserMessages(name string, who id.Identity, by room.Actor, coun
 		}
 		return refuse(NotThere)
 	}
-	if !room.Sound(who) { // an erasure with an empty identity would cover the whole room
+	if !room.ValidPartner(who) { // an erasure with an empty identity would cover the whole room
 		return refuse(BadName)
 	}
 	r, _ := t.rooms.Room(name)

@@ -29,7 +29,7 @@ func (c LearnHostKey) serializeFields(x *wire.Coder) Command {
 
 func (c LearnHostKey) run(t *tx) Answer {
 	switch {
-	case !room.Sound(c.Key.Own()) || c.HostKey == "":
+	case !room.ValidPartner(c.Key.Own()) || c.HostKey == "":
 		return refuse(BadName)
 	case c.Key.Own().Guest():
 		return refuse(NoKey)

@@ -92,7 +92,7 @@ func (c AddKey) serializeFields(x *wire.Coder) Command {
 }
 
 func (c AddKey) run(t *tx) Answer {
-	if !room.Sound(c.Key.Own()) {
+	if !room.ValidPartner(c.Key.Own()) {
 		return refuse(BadName)
 	}
 	if c.Key.Own().Guest() {
@@ -266,7 +266,7 @@ func (c AssignKey) serializeFields(x *wire.Coder) Command {
 
 func (c AssignKey) run(t *tx) Answer {
 	own := c.Key.Own()
-	if !room.Sound(own) {
+	if !room.ValidPartner(own) {
 		return refuse(BadName)
 	}
 	if own.Guest() || c.Who.Guest() {

@@ -130,7 +130,7 @@ func (c ReserveName) serializeFields(x *wire.Coder) Command {
 }
 
 func (c ReserveName) run(t *tx) Answer {
-	if !room.Sound(c.Owner) || !c.Nick.Valid() {
+	if !room.ValidPartner(c.Owner) || !c.Nick.Valid() {
 		return refuse(BadName)
 	}
 	owner, a, ok := t.resolveUser(c.Owner)

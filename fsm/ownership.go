@@ -83,7 +83,7 @@ func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (A
 // checkLogin reports whether the Attach is valid and its user may log in, and returns the refusal if not. It repeats
 // the proposing node's check of the login key, because the key may have moved to another identity in the meantime.
 func (c Attach) checkLogin(t *tx) (Answer, bool) {
-	if c.Session.Incarnation != t.from || !room.Sound(c.Identity) || !c.Nick.Valid() {
+	if c.Session.Incarnation != t.from || !room.ValidPartner(c.Identity) || !c.Nick.Valid() {
 		return refuse(BadName), false
 	}
 	if t.hasSession(c.Session) {

@@ -92,7 +92,7 @@ func (c SetIgnored) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	if !room.Sound(c.Who) || c.Who == s.Identity {
+	if !room.ValidPartner(c.Who) || c.Who == s.Identity {
 		return refuse(BadName)
 	}
 	if _, known := t.people.Get(c.Who); c.Who.Guest() && !known {

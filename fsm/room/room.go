@@ -44,8 +44,8 @@ func Valid(name string) bool {
 	return true
 }
 
-// Sound reports whether an identity is valid for use in the name of a direct conversation.
-func Sound(who id.Identity) bool { return who != "" && !strings.Contains(string(who), "|") }
+// ValidPartner reports whether an identity is valid for use in the name of a direct conversation.
+func ValidPartner(who id.Identity) bool { return who != "" && !strings.Contains(string(who), "|") }
 
 // Conversation returns the place name of the direct conversation between two identities. The order of the arguments
 // does not matter.

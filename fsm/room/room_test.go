@@ -34,7 +34,7 @@ func TestConversationNameIsSymmetric(t *testing.T) {
 		who := rapid.StringMatching(`[A-Za-z0-9+/:]{1,20}`)
 		a, b := id.Identity(who.Draw(t, "a")), id.Identity(who.Draw(t, "b"))
 		place := Conversation(a, b)
-		if place != Conversation(b, a) || Valid(place) || !Sound(a) {
+		if place != Conversation(b, a) || Valid(place) || !ValidPartner(a) {
 			t.Fatalf("%q", place)
 		}
 		if x, y, ok := Partners(place); !ok || x != min(a, b) || y != max(a, b) {
@@ -44,7 +44,7 @@ func TestConversationNameIsSymmetric(t *testing.T) {
 	if _, _, ok := Partners(Lobby); ok {
 		t.Fatal("the lobby is private")
 	}
-	if Sound("a|b") || Sound("") {
+	if ValidPartner("a|b") || ValidPartner("") {
 		t.Fatal("an identity that cannot be told from two")
 	}
 }
