@@ -17,9 +17,9 @@ import (
 // Target records what the user saw when they began typing a line, so that messages that arrive later do not change
 // what the line refers to. With the zero Target, all messages count as seen.
 type Target struct {
-	Pick  id.Event // message that the user has selected; plain text replies to it
-	Whole bool     // the prompt was prefilled with the selected message, so everything after /edit is the new text
-	Shown id.Event // last event that the terminal had shown
+	Pick      id.Event // message that the user has selected; plain text replies to it
+	Prefilled bool     // the prompt was prefilled with the selected message, so everything after /edit is the new text
+	Shown     id.Event // last event that the terminal had shown
 
 	// These fields identify the bottommost message of each kind on the screen, which mixes messages from all places.
 	Lowest  id.Event // bottommost message of any kind

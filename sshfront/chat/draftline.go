@@ -12,7 +12,7 @@ import (
 type DraftLine struct {
 	Text          string
 	Pick          id.Event // the selected message
-	IsEdit        bool     // the line is the new text of the selected message
+	Prefilled     bool     // the line is the new text of the selected message
 	InPrivateRoom bool     // the room was private at the line's first key
 	Held          bool     // the line is complete, and waits for the user's decision
 	Astray        bool     // the line may be meant for other readers
@@ -27,7 +27,9 @@ const (
 )
 
 // flags returns the line's flags in their stored order.
-func (l *DraftLine) flags() []*bool { return []*bool{&l.IsEdit, &l.InPrivateRoom, &l.Held, &l.Astray} }
+func (l *DraftLine) flags() []*bool {
+	return []*bool{&l.Prefilled, &l.InPrivateRoom, &l.Held, &l.Astray}
+}
 
 // Encode returns the line as the cluster stores it.
 func (l DraftLine) Encode() string {

@@ -26,7 +26,7 @@ func runEdit(c Call) Outcome {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
 	oldText, newText, times, syntaxErr := parseSubstitution(text)
-	if syntaxErr != nil && !c.Target.Whole {
+	if syntaxErr != nil && !c.Target.Prefilled {
 		return c.errorOutcome(syntaxErr)
 	}
 	m, err := findOwnMessage(c, n, false)
@@ -41,7 +41,7 @@ func runEdit(c Call) Outcome {
 	if isAmbiguousWithSearchHit(c, n, m) {
 		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, texts.Shorten(m.Text))
 	}
-	if times != 0 && !c.Target.Whole {
+	if times != 0 && !c.Target.Prefilled {
 		if !strings.Contains(m.Text, oldText) {
 			return c.refusef("Your message does not contain that: %s", texts.Shorten(m.Text))
 		}

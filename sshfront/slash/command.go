@@ -437,7 +437,7 @@ func (l Line) dispatch(c Call) Outcome {
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, texts.Shorten(l.Text))
 	}
 	c.command = cmd
-	if text, ok := strings.CutPrefix(l.Text, EditPrefix); ok && l.Target.Whole && args != "" {
+	if text, ok := strings.CutPrefix(l.Text, EditPrefix); ok && l.Target.Prefilled && args != "" {
 		args = text // preserve the indentation of code
 	}
 	if errText := c.setArgs(args); errText != "" {

@@ -139,7 +139,7 @@ func (q *Queue) LeaveInPrompt(l Line, more bool) {
 // or the queue is in use.
 func (q *Queue) BeginEdit(text string, of id.Event, replace bool) {
 	u := Unsent{Text: line.Sanitize(text), Audience: Audience{Place: q.here}}
-	u.Target = withSelection(q.view.Target(), chat.Target{Pick: of, Whole: true})
+	u.Target = withSelection(q.view.Target(), chat.Target{Pick: of, Prefilled: true})
 	if replace || (q.Prompt.editor.Blank() && q.Idle()) {
 		q.Prompt.selected = id.Event{}
 		q.Prompt.put(u)

@@ -28,10 +28,10 @@ func (p *Prompt) Target() chat.Target {
 	if p.editor.ShowsHistory() || p.editor.Blank() {
 		t = withSelection(t, p.recalledTarget())
 	}
-	if t.Whole && !strings.HasPrefix(p.editor.Draft(), strings.TrimSpace(slash.EditPrefix)) {
+	if t.Prefilled && !strings.HasPrefix(p.editor.Draft(), strings.TrimSpace(slash.EditPrefix)) {
 		t = withSelection(t, chat.Target{})
 	}
-	if !t.Whole && !p.selected.IsZero() {
+	if !t.Prefilled && !p.selected.IsZero() {
 		t.Pick = p.selected
 	}
 	return t
@@ -50,7 +50,7 @@ func (p *Prompt) Pick() id.Event {
 func (p *Prompt) recalledTarget() chat.Target {
 	u, _ := p.editor.ShownEntry().Tag.(Unsent)
 	dropped := p.editor.Blank() || p.droppedEntry == p.editor.Replaced()
-	if dropped || (!u.Target.Whole && u.Audience.Place != p.line.Audience.Place) {
+	if dropped || (!u.Target.Prefilled && u.Audience.Place != p.line.Audience.Place) {
 		return chat.Target{}
 	}
 	return u.Target
@@ -98,7 +98,7 @@ func (p *Prompt) beforeKey(key line.Key, r rune) {
 
 // resumeEdit gives an empty prompt the selection of an erased /edit line.
 func (p *Prompt) resumeEdit(erased chat.Target) {
-	if erased.Whole {
+	if erased.Prefilled {
 		p.editor.SetDraft("") // The line no longer stands for a history entry.
 		p.line.Target = withSelection(p.line.Target, erased)
 	}
@@ -143,7 +143,7 @@ func (p *Prompt) Select(at id.Event) { p.selected = at }
 
 // Deselect clears the selection. An edit moves to the history, because it would otherwise change another message.
 func (p *Prompt) Deselect() {
-	if p.Target().Whole {
+	if p.Target().Prefilled {
 		p.remember(p.take())
 	}
 	p.selected = id.Event{}

@@ -32,7 +32,7 @@ func (q *Queue) Save(st *resume.State, encode func(slash.Line) resume.Line) {
 	typed, p := st.Typed, &q.Prompt
 	tie := func(place string, u Unsent) {
 		if t := u.Target; t.Picked() {
-			typed.Pick.Tied = append(typed.Pick.Tied, resume.Tie{In: checksum(place), Sum: checksum(u.Text), Pick: t.Pick, Whole: t.Whole})
+			typed.Pick.Tied = append(typed.Pick.Tied, resume.Tie{In: checksum(place), Sum: checksum(u.Text), Pick: t.Pick, Prefilled: t.Prefilled})
 		}
 	}
 	save := func(place string, lines []Unsent) []string {
@@ -110,8 +110,8 @@ func (v *savedValues) take(place string, texts []string) (lines []Unsent) {
 	for _, text := range texts {
 		u := Unsent{Text: safe.Text(text), Audience: Audience{Place: place}}
 		in, sum := checksum(place), checksum(text)
-		if i := slices.IndexFunc(v.Tied, func(t resume.Tie) bool { return t.Sum == sum && (t.In == in || t.Whole) }); i >= 0 {
-			u.Target.Pick, u.Target.Whole = v.Tied[i].Pick, v.Tied[i].Whole
+		if i := slices.IndexFunc(v.Tied, func(t resume.Tie) bool { return t.Sum == sum && (t.In == in || t.Prefilled) }); i >= 0 {
+			u.Target.Pick, u.Target.Prefilled = v.Tied[i].Pick, v.Tied[i].Prefilled
 			v.Tied = slices.Delete(v.Tied, i, i+1)
 		}
 		if i := slices.IndexFunc(v.Origins, func(o resume.Origin) bool { return o.In == in && o.Sum == sum }); i >= 0 {
@@ -194,7 +194,7 @@ func (q *Queue) savedHistory(st *resume.State) (history []Unsent) {
 	}
 	for _, text := range *cmp.Or(st.History, &[]string{}) {
 		t := ties[checksum(text)]
-		history = append(history, Unsent{Text: text, Audience: Audience{Place: places[t.In]}, Target: chat.Target{Pick: t.Pick, Whole: t.Whole}})
+		history = append(history, Unsent{Text: text, Audience: Audience{Place: places[t.In]}, Target: chat.Target{Pick: t.Pick, Prefilled: t.Prefilled}})
 	}
 	return history
 }

@@ -50,7 +50,7 @@ func (l Line) PrecedesQuestion() bool { return l.Audience.unseen&question != 0 }
 
 // withSelection returns t with the selected message of another target.
 func withSelection(t, from chat.Target) chat.Target {
-	t.Pick, t.Whole = from.Pick, from.Whole
+	t.Pick, t.Prefilled = from.Pick, from.Prefilled
 	return t
 }
 
@@ -66,7 +66,7 @@ func (u Unsent) mayBeAstray() bool { return u.Audience.Astray || u.Audience.unse
 // Encode returns the line as the cluster stores it.
 func (u Unsent) Encode() string {
 	return chat.DraftLine{
-		Text: u.Text, Pick: u.Target.Pick, IsEdit: u.Target.Whole, InPrivateRoom: !u.Target.PrivateRoom.IsZero(),
+		Text: u.Text, Pick: u.Target.Pick, Prefilled: u.Target.Prefilled, InPrivateRoom: !u.Target.PrivateRoom.IsZero(),
 		Held: u.Held || u.mayBeAstray(), Astray: u.mayBeAstray(),
 	}.Encode()
 }
@@ -77,7 +77,7 @@ func Decode(saved draft.Draft, joined id.Event) Draft {
 	for _, stored := range saved.Lines {
 		l := chat.DecodeDraftLine(stored)
 		u := Unsent{Text: l.Text, Held: l.Held, Audience: Audience{Astray: l.Astray}, wasSaved: true}
-		u.Target = chat.Target{Shown: id.Event{Index: saved.Kept}, Pick: l.Pick, Whole: l.IsEdit}
+		u.Target = chat.Target{Shown: id.Event{Index: saved.Kept}, Pick: l.Pick, Prefilled: l.Prefilled}
 		if l.InPrivateRoom {
 			u.Target.PrivateRoom = joined
 		}

@@ -142,9 +142,9 @@ type Origin struct {
 
 // Target identifies the messages that a typed line can refer to. It is the wire form of chat.Target.
 type Target struct {
-	Pick  id.Event `json:"pick,omitzero"`
-	Whole bool     `json:"whole,omitempty"`
-	Shown id.Event `json:"shown,omitzero"`
+	Pick      id.Event `json:"pick,omitzero"`
+	Prefilled bool     `json:"whole,omitempty"`
+	Shown     id.Event `json:"shown,omitzero"`
 
 	Lowest      id.Event `json:"lowest,omitzero"`
 	Own         id.Event `json:"own,omitzero"`
@@ -155,10 +155,10 @@ type Target struct {
 
 // Tie links a text that may be returned to the prompt with the message that was selected for it.
 type Tie struct {
-	Sum   uint32   `json:"sum"` // CRC-32 of the text
-	In    uint32   `json:"in"`  // CRC-32 of the name of the text's place
-	Pick  id.Event `json:"pick"`
-	Whole bool     `json:"whole,omitempty"`
+	Sum       uint32   `json:"sum"` // CRC-32 of the text
+	In        uint32   `json:"in"`  // CRC-32 of the name of the text's place
+	Pick      id.Event `json:"pick"`
+	Prefilled bool     `json:"whole,omitempty"`
 }
 
 // Line is a line that was entered.

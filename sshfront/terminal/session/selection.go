@@ -50,7 +50,7 @@ type messageSelector struct {
 // lowest.
 func (p *messageSelector) moveSelection(dir int, away bool) (elsewhere bool) {
 	target, shown := p.prompt.Target(), p.view.Target()
-	if target.Whole { // The prompt holds an edit of the selected message, so the selection must not move.
+	if target.Prefilled { // The prompt holds an edit of the selected message, so the selection must not move.
 		return false
 	}
 	behind := fsm.Query(p.host.View, func(st *fsm.State) bool { return away && st.Applied() < shown.Shown.Index })
@@ -91,7 +91,7 @@ func compareID(m history.Message, at id.Event) int { return m.ID.Compare(at) }
 // selectMessage selects the message with the given ID, which may be zero. It does nothing if the message is not in
 // the current place or the prompt holds an edit.
 func (p *messageSelector) selectMessage(at id.Event) {
-	if _, found := p.findMessage(at); found && !p.prompt.Target().Whole {
+	if _, found := p.findMessage(at); found && !p.prompt.Target().Prefilled {
 		p.prompt.Select(at)
 		p.refreshSelection()
 	}
@@ -150,7 +150,7 @@ func (p *messageSelector) refreshSelection() {
 // leavePlace clears the selection after a switch. An edit keeps its selection, so that it is refused.
 func (p *messageSelector) leavePlace() {
 	p.origin = ""
-	if t := p.prompt.Target(); t.Picked() && !t.Whole {
+	if t := p.prompt.Target(); t.Picked() && !t.Prefilled {
 		p.prompt.Deselect()
 		p.screen.ShowResponse(p.screen.Text("The message is not selected any more, because it is in another room or DM."))
 	}
@@ -182,7 +182,7 @@ func (p *messageSelector) statusItem(cells int) string {
 		key = s.Text("Esc: back")
 	}
 	item := func(text string) string {
-		switch isEdit, isNarrow := p.prompt.Target().Whole, cells < minCellsForAuthor; {
+		switch isEdit, isNarrow := p.prompt.Target().Prefilled, cells < minCellsForAuthor; {
 		case isEdit && isNarrow:
 			return s.Text("editing: %s (%s)", text, key)
 		case isEdit:
@@ -207,7 +207,7 @@ func (p *messageSelector) isGone(l slash.Line) bool {
 
 // reselect selects the message of a refused command again, for the next attempt.
 func (p *messageSelector) reselect(l slash.Line) {
-	if l.Points() && !l.Target.Whole && !p.prompt.Target().Picked() && p.screen.Editor.Blank() {
+	if l.Points() && !l.Target.Prefilled && !p.prompt.Target().Picked() && p.screen.Editor.Blank() {
 		p.selectMessage(l.Target.Pick)
 	}
 }
