@@ -226,11 +226,11 @@ func (w *ArchiveWorkload) readRoom(ctx context.Context, method, room string) (re
 	if err == nil && r.exit == 0 {
 		r, err = conn.exec(ctx, w.rng.IntN(1000), command, "")
 	}
-	read.Node, read.To, read.Whole = conn.node, w.now(), err == nil && r.exit == 0 && method != "search"
+	read.Node, read.To, read.Complete = conn.node, w.now(), err == nil && r.exit == 0 && method != "search"
 	for line := range strings.Lines(r.stdout) {
 		var e struct{ Event, Text string }
 		if json.Unmarshal([]byte(line), &e) != nil || e.Event != "message" {
-			read.Whole = false // any other event, such as "skipped", means that messages may be missing
+			read.Complete = false // any other event, such as "skipped", means that messages may be missing
 		} else if e.Text != "" {
 			read.Texts = append(read.Texts, e.Text)
 		}
@@ -240,7 +240,7 @@ func (w *ArchiveWorkload) readRoom(ctx context.Context, method, room string) (re
 	} else {
 		conn.close()
 	}
-	if read.Whole {
+	if read.Complete {
 		return ""
 	}
 	return fmt.Sprintf("%s of %s ends with exit status %d, %q, %v", method, room, r.exit, shortReason(r.stderr), err)

@@ -175,7 +175,7 @@ func exampleArchives() record.ArchiveResults {
 	for _, text := range []string{"old", "deleted", "cleared", "forgotten", "roomless", "expired", "expired too"} {
 		acts = append(acts, ledger.Op{Kind: ledger.Post, Who: text, Place: "#" + text[:3], Text: text})
 	}
-	export := ledger.Observation{Span: ledger.Span{From: 1000, To: 1001}, Whole: true, Texts: []string{"new"}}
+	export := ledger.Observation{Span: ledger.Span{From: 1000, To: 1001}, Complete: true, Texts: []string{"new"}}
 	for i := range minRetainedMessages {
 		export.Texts = append(export.Texts, fmt.Sprint("k", i))
 		acts = append(acts, ledger.Op{Kind: ledger.Post, Who: alice, Place: "#kept", Text: export.Texts[i+1]})

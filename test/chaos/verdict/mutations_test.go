@@ -13,7 +13,7 @@ func violatingMutations() []runMutation {
 		{ledger.Kept, "an export lacks a message", func(r *record.Run) { r.Archives.Looks[0].Texts = r.Archives.Looks[0].Texts[:9] }},
 		{ledger.Kept, "the lobby's export lacks a post of a client", func(r *record.Run) {
 			r.Archives.Looks = append(r.Archives.Looks,
-				ledger.Observation{Span: ledger.Span{From: int64(secs(5)), To: int64(secs(6))}, Place: "#lobby", Whole: true, Texts: []string{"a1"}})
+				ledger.Observation{Span: ledger.Span{From: int64(secs(5)), To: int64(secs(6))}, Place: "#lobby", Complete: true, Texts: []string{"a1"}})
 		}},
 		{ledger.Kept, "an archive stays incomplete", func(r *record.Run) { r.Archives.Incomplete = []string{"n2"} }},
 		{ledger.Erased, "an export has the text before an edit", func(r *record.Run) { r.Archives.Looks[0].Texts[0] = "old" }},

@@ -75,7 +75,7 @@ func (l *Ledger) Check() Verdict {
 	for i := range l.Looks {
 		obs := &l.Looks[i]
 		shown := v.checkObservedTexts(obs, versions)
-		if obs.Whole {
+		if obs.Complete {
 			v.CompleteObservations++
 		}
 		for _, m := range messages {
@@ -118,7 +118,7 @@ func (v *Verdict) checkObservedTexts(l *Observation, versions map[string]*versio
 		shown[ver.msg] = true
 		if ver.mustBeAbsentFrom(l) {
 			v.addViolation(Erased, l, "shows %q after %v", text, ver.removedBy)
-			if ver.removedBy.Kind == Edit && l.Whole {
+			if ver.removedBy.Kind == Edit && l.Complete {
 				v.addViolation(Kept, l, "lacks the newest text of %q, after %v", text, ver.removedBy)
 			}
 		}
@@ -141,7 +141,7 @@ func (v *Verdict) checkMessage(l *Observation, m *message, shown bool) {
 		}
 		lost = lost || l.mayHaveLost(ver.Op)
 	}
-	if !l.Whole || lost || !m.post.before(l.Span) || m.earliestRemoval <= l.To {
+	if !l.Complete || lost || !m.post.before(l.Span) || m.earliestRemoval <= l.To {
 		return
 	}
 	if !m.required {

@@ -37,7 +37,7 @@ func exampleOps() []Op {
 }
 
 func newObservation(from, to int64, texts string, lost ...Span) Observation {
-	return Observation{Span: Span{from, to}, Whole: true, Texts: strings.Fields(texts), Lost: lost}
+	return Observation{Span: Span{from, to}, Complete: true, Texts: strings.Fields(texts), Lost: lost}
 }
 
 func TestCheckerDetectsLostDuplicatedAndResurrectedMessages(t *testing.T) {

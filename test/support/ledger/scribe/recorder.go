@@ -76,7 +76,7 @@ func (b *Recorder) ObserveArchive(n *cluster.Node, lost func() archival.Ranges) 
 	defer cancel()
 	obs := ledger.Observation{Node: n.Name(), Way: "Select"}
 	obs.From = int64(AppliedIndex(n)) + 1
-	for q := (archival.Query{Everywhere: true, Limit: pageRows, Forward: obs.From%2 == 0}); !obs.Whole; {
+	for q := (archival.Query{Everywhere: true, Limit: pageRows, Forward: obs.From%2 == 0}); !obs.Complete; {
 		var p archival.Page
 		if p, err = n.Archive().Select(ctx, q); err != nil {
 			break
@@ -86,9 +86,9 @@ func (b *Recorder) ObserveArchive(n *cluster.Node, lost func() archival.Ranges) 
 				obs.Texts = append(obs.Texts, r.Text)
 			}
 		}
-		q, obs.Whole = q.Continued(p), p.Next.IsZero()
+		q, obs.Complete = q.Continued(p), p.Next.IsZero()
 	}
-	if !obs.Whole && len(obs.Texts) == 0 {
+	if !obs.Complete && len(obs.Texts) == 0 {
 		return err
 	}
 	obs.To = int64(b.newest()) // an archive may be ahead of its node after a restart or a backfill
