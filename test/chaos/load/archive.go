@@ -216,7 +216,7 @@ func (w *ArchiveWorkload) readRoom(ctx context.Context, method, room string) (re
 	case "export":
 		conn, command = w.operator, "admin room export "+room[1:]
 	}
-	read := ledger.Observation{Span: ledger.Span{From: w.now()}, Way: method, Place: room}
+	read := ledger.Observation{Span: ledger.Span{From: w.now()}, Interface: method, Place: room}
 	var r commandResult
 	var err error
 	if conn == w.reader {

@@ -43,7 +43,7 @@ func (v Verdict) String() string {
 
 func (v *Verdict) addViolation(invariant string, l *Observation, format string, args ...any) {
 	if len(v.Violations[invariant]) < maxViolations {
-		v.Violations[invariant] = append(v.Violations[invariant], fmt.Sprintf("%s on %s from %d to %d ", l.Way, l.Node, l.From, l.To)+fmt.Sprintf(format, args...))
+		v.Violations[invariant] = append(v.Violations[invariant], fmt.Sprintf("%s on %s from %d to %d ", l.Interface, l.Node, l.From, l.To)+fmt.Sprintf(format, args...))
 	}
 }
 

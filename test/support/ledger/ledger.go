@@ -85,12 +85,12 @@ func (o *Op) String() string {
 // observation's interval, and none that follow it.
 type Observation struct {
 	Span
-	Node     string
-	Way      string   // the interface through which the node was queried
-	Place    string   `json:",omitempty"` // empty for all places
-	Complete bool     // the result claims to include all messages of the queried place
-	Texts    []string // texts of the returned messages, excluding deleted messages
-	Lost     []Span   `json:",omitempty"` // intervals in which faults destroyed every copy of the operations
+	Node      string
+	Interface string   // the interface through which the node was queried
+	Place     string   `json:",omitempty"` // empty for all places
+	Complete  bool     // the result claims to include all messages of the queried place
+	Texts     []string // texts of the returned messages, excluding deleted messages
+	Lost      []Span   `json:",omitempty"` // intervals in which faults destroyed every copy of the operations
 }
 
 // mayHaveLost reports whether faults may have destroyed every copy of the operation.

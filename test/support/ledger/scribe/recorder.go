@@ -74,7 +74,7 @@ func (b *Recorder) UpdateLedger(fn func(*ledger.Ledger)) { b.withLock(func() { f
 func (b *Recorder) ObserveArchive(n *cluster.Node, lost func() archival.Ranges) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	obs := ledger.Observation{Node: n.Name(), Way: "Select"}
+	obs := ledger.Observation{Node: n.Name(), Interface: "Select"}
 	obs.From = int64(AppliedIndex(n)) + 1
 	for q := (archival.Query{Everywhere: true, Limit: pageRows, Forward: obs.From%2 == 0}); !obs.Complete; {
 		var p archival.Page
