@@ -102,12 +102,12 @@ func (c Code) String() string {
 
 // Refusal holds the details of a refused command, which are shown to the user along with the Code.
 type Refusal struct {
-	Rival lease.Status // the conflicting nickname, if the code is Taken
-	Limit int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
-	Why   string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Why holds the recipient's direct message preference ("private").
-	Ban   ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
-	Wait  id.Duration  // the minimum time to wait, if the code is TooSoon
-	Room  string       // the room with a look-alike name, if the code is Alike and the user can see that room
+	Conflict lease.Status // the conflicting nickname, if the code is Taken
+	Limit    int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
+	Why      string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Why holds the recipient's direct message preference ("private").
+	Ban      ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
+	Wait     id.Duration  // the minimum time to wait, if the code is TooSoon
+	Room     string       // the room with a look-alike name, if the code is Alike and the user can see that room
 	// Setting names the limit that was reached. Only refuseTooManySessions sets it, to setting.LimitSessions.
 	Setting setting.Name
 }

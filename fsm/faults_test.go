@@ -314,7 +314,7 @@ func refuseOwnerDuringGracePeriod(r *faultyReplica, e Entry) Outcome {
 			return Answer{}, false
 		}
 		n := r.s.lease.Name(c.Nick.Key)
-		return Answer{Code: Taken, Refusal: &Refusal{Rival: n}}, n.State == lease.Grace && n.Owner == c.Identity
+		return Answer{Code: Taken, Refusal: &Refusal{Conflict: n}}, n.State == lease.Grace && n.Owner == c.Identity
 	})
 }
 

@@ -15,7 +15,7 @@ func TestClaimedNickIsExclusiveAndSurvivesReconnect(t *testing.T) {
 	if got := st.wantNick("alice", lease.Held, alice); got.Token != a.Token {
 		t.Fatalf("alice is %+v", got)
 	}
-	if b := st.applyCommand(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("alice")}); b.Code != Taken || b.Refusal.Rival.Owner != alice {
+	if b := st.applyCommand(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("alice")}); b.Code != Taken || b.Refusal.Conflict.Owner != alice {
 		t.Fatalf("bob got %+v", b)
 	}
 	st.mustApply(incA, Detach{Session: sessionID(incA, 1)})
@@ -47,13 +47,13 @@ func TestNickAndLookAlikesHaveOneOwner(t *testing.T) {
 			st.attach(sessionID(incA, 1), alice, first)
 			st.attach(sessionID(incB, 1), bob, nick("bob"))
 			a := st.wantRefused(incB, Attach{Session: sessionID(incB, 2), Identity: bob, Nick: second}, Taken)
-			if r := a.Refusal.Rival; r.Owner != alice || r.Nick.Key != first.Key || r.State != lease.Held {
+			if r := a.Refusal.Conflict; r.Owner != alice || r.Nick.Key != first.Key || r.State != lease.Held {
 				t.Fatalf("%s: the rival is %+v", what, r)
 			}
 			st.wantRefused(incB, Claim{sessionID(incB, 1), second}, Taken)
 			st.mustApply(incA, Detach{Session: sessionID(incA, 1)})
-			if a := st.wantRefused(incB, Claim{sessionID(incB, 1), second}, Taken); a.Refusal.Rival.Until != st.now.Add(grace) {
-				t.Fatalf("%s: in grace, the rival is %+v", what, a.Refusal.Rival)
+			if a := st.wantRefused(incB, Claim{sessionID(incB, 1), second}, Taken); a.Refusal.Conflict.Until != st.now.Add(grace) {
+				t.Fatalf("%s: in grace, the rival is %+v", what, a.Refusal.Conflict)
 			}
 			st.attach(sessionID(incA, 3), alice, second) // a user may claim look-alikes of their own nicknames
 			st.reloadFromSnapshot()
@@ -79,8 +79,8 @@ func TestRefusalReportsFirstOfTwoConflictingNicks(t *testing.T) {
 	st.attach(sessionID(incA, 1), alice, nickWithSkeletons("b", "s", "t"))
 	st.attach(sessionID(incA, 2), alice, nickWithSkeletons("a", "u", "v"))
 	if a := st.wantRefused(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nickWithSkeletons("c", "s", "v")},
-		Taken); a.Refusal.Rival.Nick.Key != "a" {
-		t.Fatalf("the rival is %+v", a.Refusal.Rival)
+		Taken); a.Refusal.Conflict.Nick.Key != "a" {
+		t.Fatalf("the rival is %+v", a.Refusal.Conflict)
 	}
 }
 

@@ -284,7 +284,7 @@ func (c AssignKey) run(t *tx) Answer {
 	if own != c.Who {
 		for _, name := range t.lease.Owned(own) {
 			if n := t.lease.Name(name); n.Registered {
-				return Answer{Code: Taken, Refusal: &Refusal{Rival: n}}
+				return Answer{Code: Taken, Refusal: &Refusal{Conflict: n}}
 			}
 		}
 		t.dropIdentity(own)

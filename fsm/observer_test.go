@@ -286,8 +286,8 @@ func (o *observer) checkOwnerCanReclaim(t *observedEntry) {
 		if !ok || a.Verdict != stream.Next {
 			continue
 		}
-		if a.Code == Taken && a.Refusal != nil && a.Refusal.Rival.Owner == c.Identity {
-			o.recordViolation(ownerCanReclaim, "%s is refused %q because of her own %q", c.Identity, c.Nick.Key, a.Refusal.Rival.Nick.Key)
+		if a.Code == Taken && a.Refusal != nil && a.Refusal.Conflict.Owner == c.Identity {
+			o.recordViolation(ownerCanReclaim, "%s is refused %q because of her own %q", c.Identity, c.Nick.Key, a.Refusal.Conflict.Nick.Key)
 		}
 		if c.Identity.Guest() {
 			continue // guests have no grace period

@@ -71,8 +71,8 @@ func (t *tx) checkClaim(who id.Identity, nick lease.Nick, vacated string) (Answe
 func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
 	// One owner: this check refuses a second owner of a nickname or of its look-alikes. Every replica applies claims
 	// in log order, so all of them let the same claim win.
-	if conflict, found := t.lease.Rival(nick, who); found {
-		return Answer{Code: Taken, Refusal: &Refusal{Rival: conflict}}, false
+	if conflict, found := t.lease.Conflict(nick, who); found {
+		return Answer{Code: Taken, Refusal: &Refusal{Conflict: conflict}}, false
 	}
 	if t.lease.Name(nick.Key).State != lease.Free {
 		return Answer{}, true // the identity already owns the nickname

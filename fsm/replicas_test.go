@@ -24,7 +24,7 @@ func dumpQueryResults(s *State) string {
 		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().Of(who), weakest, person, known)
 		out += fmt.Sprintln(s.Rooms().Of(who), s.Rooms().Reads(who))
 		for n := range 10 {
-			conflict, _ := s.Lease().Rival(numberedNick(n), who)
+			conflict, _ := s.Lease().Conflict(numberedNick(n), who)
 			out += fmt.Sprintln(conflict)
 		}
 		for _, p := range append(s.Rooms().Reads(who), s.Rooms().Of(who)...) {

@@ -331,7 +331,7 @@ func (w *storyRunner) formatAnswer(p Proposal, a Answer) string {
 	if r := a.Refusal; r != nil {
 		switch a.Code {
 		case Taken:
-			text += " (" + w.formatNick(r.Rival) + ")"
+			text += " (" + w.formatNick(r.Conflict) + ")"
 		case BadValue:
 			text += " (" + r.Why + ")"
 		default:

@@ -10,7 +10,7 @@ import (
 )
 
 // Attachment describes a session's claim on a nickname. The session's incarnation must be live, and the caller must
-// have checked for conflicts with Table.Rival.
+// have checked for conflicts with Table.Conflict.
 type Attachment struct {
 	Session  id.Session
 	Identity id.Identity
@@ -84,7 +84,7 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 }
 
 // Compare replaces the stored look-alike skeletons of an owned nickname with the skeletons of to, which a newer
-// release has computed. The caller must have checked the new skeletons for conflicts with Table.Rival.
+// release has computed. The caller must have checked the new skeletons for conflicts with Table.Conflict.
 func (t *Table) Compare(tn *turn.Turn, to Nick) {
 	r, ok := t.names.Get(to.Key)
 	if n := r.Name; ok && n.Display == to.Display && n.Skeletons != to.Skeletons {
@@ -96,7 +96,7 @@ func (t *Table) Compare(tn *turn.Turn, to Nick) {
 }
 
 // changeSpelling changes the display form and skeletons of a nickname, but not its key or token. The caller must have
-// checked the new skeletons for conflicts with Table.Rival.
+// checked the new skeletons for conflicts with Table.Conflict.
 func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Why, by id.Identity) (id.Token, id.Event) {
 	r, _ := t.names.Get(to.Key)
 	n := r.Name

@@ -201,10 +201,10 @@ func (t *Table) status(n Name) Status {
 	return s
 }
 
-// Rival returns the existing nickname, if any, that prevents an identity from claiming n. Such a nickname belongs to
-// another identity, and has the same key as n or shares a skeleton with n. If there are several, Rival returns the
+// Conflict returns the existing nickname, if any, that prevents an identity from claiming n. Such a nickname belongs to
+// another identity, and has the same key as n or shares a skeleton with n. If there are several, Conflict returns the
 // first in byte order.
-func (t *Table) Rival(n Nick, who id.Identity) (Status, bool) {
+func (t *Table) Conflict(n Nick, who id.Identity) (Status, bool) {
 	var found string
 	consider := func(key string) {
 		if r, ok := t.names.Get(key); ok && r.Owner != who && (found == "" || key < found) {

@@ -119,12 +119,12 @@ func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, 
 		t.Begin(tn, next, id.Node(fmt.Sprint("node", next)), id.Duration(3+a))
 	case op <= 2 || len(sessions) == 0:
 		who := []id.Identity{"p0", "p1", "p2", id.Guest("g")}[a%4]
-		if _, conflict := t.Rival(testNick(b), who); !conflict {
+		if _, conflict := t.Conflict(testNick(b), who); !conflict {
 			t.Attach(tn, Attachment{Session: sessionID(live[a%len(live)], number), Identity: who, Nick: testNick(b)})
 		}
 	case op == 3:
 		s := sessions[a%len(sessions)]
-		if _, conflict := t.Rival(testNick(b), s.Identity); !conflict {
+		if _, conflict := t.Conflict(testNick(b), s.Identity); !conflict {
 			t.Move(tn, s, testNick(b), Keep{Reserved: id.Duration(b)}, true)
 		}
 	case op == 4:
@@ -136,12 +136,12 @@ func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, 
 		var n int
 		fmt.Sscanf(s.Nick, "n%d", &n)
 		to := []Nick{testNick(n), respelledNick(n)}[b%2]
-		if _, conflict := t.Rival(to, s.Identity); !conflict {
+		if _, conflict := t.Conflict(to, s.Identity); !conflict {
 			t.Move(tn, s, to, Keep{}, true)
 		}
 	case op == 10:
 		was := t.Name(sessions[a%len(sessions)].Nick)
-		if _, conflict := t.Rival(respelledNick(b), was.Owner); !conflict {
+		if _, conflict := t.Conflict(respelledNick(b), was.Owner); !conflict {
 			t.Rename(tn, was, respelledNick(b), Keep{Reserved: id.Duration(b)}, "op")
 		}
 	case op == 7:
@@ -151,7 +151,7 @@ func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, 
 		case n.State != Free:
 			t.Register(tn, key, a%3 > 0, "")
 		case a%2 == 0:
-			if _, conflict := t.Rival(testNick(b), "p0"); !conflict {
+			if _, conflict := t.Conflict(testNick(b), "p0"); !conflict {
 				t.Reserve(tn, testNick(b), "p0", Keep{Reserved: id.Duration(b)}, "op")
 			}
 		default:

@@ -52,7 +52,7 @@ func ParseNickToClaim(st *fsm.State, who id.Identity, typed string) (lease.Nick,
 // or a blocked nickname, so that the state machine detects the conflict.
 func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	taken := func(n nick.Name) bool {
-		_, is := st.Lease().Rival(lease.Nick(n), who)
+		_, is := st.Lease().Conflict(lease.Nick(n), who)
 		return is
 	}
 	has := st.Lease().Name(n.Key)

@@ -92,7 +92,7 @@ func findDuplicateOwners(t *testing.T, normalise func(string) (lease.Nick, error
 					duplicates = append(duplicates, fmt.Sprintf("%s has %s and mallory gets %s %s", alice, pair[0], pair[1], how))
 					break
 				}
-				if a.Code != fsm.Taken || a.Refusal.Rival.Key != first.Key {
+				if a.Code != fsm.Taken || a.Refusal.Conflict.Key != first.Key {
 					t.Errorf("%s after %s, %s: %s, %+v", pair[1], pair[0], how, a.Code, a.Refusal)
 				}
 			}

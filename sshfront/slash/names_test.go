@@ -106,7 +106,7 @@ func TestOwnedNickIsExemptFromNewerRules(t *testing.T) {
 	for typed, owner := range map[string]string{"p\u0430ypal": "p\u0430ypal", "管理员": "管理员", "張偉": "wei", "张伟": "张伟"} {
 		for _, who := range []string{owner, "carol"} {
 			n, err := chat.ParseNickToClaim(w.State, identityOf(who), typed)
-			_, taken := w.State.Lease().Rival(n, identityOf(who))
+			_, taken := w.State.Lease().Conflict(n, identityOf(who))
 			if allowed := err == nil && !taken; allowed != (who == owner) {
 				t.Errorf("%s as %s: %+v, %v", who, typed, n, err)
 			}

@@ -90,8 +90,8 @@ func (s *recordingSeat) onWake() {
 
 func setRefusal(op *Op, a fsm.Answer) {
 	op.Outcome, op.Code, op.Inc = Refused, a.Code, a.From
-	if a.Refusal != nil && a.Refusal.Rival.State != lease.Free {
-		op.ObservedNicks = []ObservedNick{newObservedNick(a.Refusal.Rival.Nick.Key, a.Refusal.Rival, false)}
+	if a.Refusal != nil && a.Refusal.Conflict.State != lease.Free {
+		op.ObservedNicks = []ObservedNick{newObservedNick(a.Refusal.Conflict.Nick.Key, a.Refusal.Conflict, false)}
 	}
 }
 

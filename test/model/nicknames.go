@@ -30,7 +30,7 @@ func (w *transition) canClaim(who, k uint8) bool {
 	switch {
 	case n.Owner == 0:
 		return true
-	case n.Owner != who && w.isEnabled(RivalsRefused):
+	case n.Owner != who && w.isEnabled(ConflictsRefused):
 		w.log("%k belongs to %w: refused", k, n.Owner)
 		return false
 	case n.Owner == who && w.Committed.isHeld(k) && !w.isEnabled(OwnerJoins):

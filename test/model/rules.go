@@ -39,7 +39,7 @@ const (
 	EndIsFinal
 	CompareAndSwap
 
-	RivalsRefused
+	ConflictsRefused
 	OwnerJoins
 	TokensGrow
 	SessionChecked
@@ -85,7 +85,7 @@ var ruleDescriptions = [numRules][2]string{
 	OneTick:            {"oneTick", "a second Tick is proposed while one is not committed"},
 	EndIsFinal:         {"endIsFinal", "a Renew revives an ended incarnation"},
 	CompareAndSwap:     {"compareAndSwap", "a Register is accepted even if it replaces another incarnation than it names"},
-	RivalsRefused:      {"rivalsRefused", "an Attach takes a name from its owner"},
+	ConflictsRefused:   {"rivalsRefused", "an Attach takes a name from its owner"},
 	OwnerJoins:         {"ownerJoins", "a held name is refused to its owner, too"},
 	TokensGrow:         {"tokensGrow", "each name has tokens of its own"},
 	SessionChecked:     {"sessionChecked", "a Post is accepted without a live session"},

@@ -78,7 +78,7 @@ func nicknameScenarios() []Scenario {
 	net := func(c *Config) { c.StartWithSession, c.DelayMessages = true, true }
 	twoNicks := func(c *Config) { c.StartWithSession, c.Names = true, 2 }
 	return []Scenario{
-		{[]Rule{RivalsRefused}, invSingleOwner, customizeConfig(baseConfig(), MoveLimits{connect: 1}, seated)},
+		{[]Rule{ConflictsRefused}, invSingleOwner, customizeConfig(baseConfig(), MoveLimits{connect: 1}, seated)},
 		{[]Rule{OwnerJoins}, invOwnerCanReclaim, customizeConfig(baseConfig(), MoveLimits{connect: 1}, seated)},
 		{[]Rule{GraceFirst}, invFullGracePeriod, customizeConfig(baseConfig(), MoveLimits{hangUp: 1, connect: 1}, seated)},
 		{[]Rule{GraceFixed}, invFullGracePeriod,

@@ -224,7 +224,7 @@ func answerToError(a fsm.Answer, subject string) error {
 	case fsm.BadValue:
 		return cli.Failf("", "%s.", reason)
 	case fsm.Taken:
-		return nickTakenError(a.Refusal.Rival)
+		return nickTakenError(a.Refusal.Conflict)
 	case fsm.IsOperator:
 		return cli.Failf("To remove an operator: moniker admin operator remove KEY", "%s is an operator. Operators cannot be banned or muted.", subject)
 	case fsm.NoKey:

@@ -278,7 +278,7 @@ func (c *call) keyAnswerToError(a fsm.Answer, who resolvedTarget, key id.Fingerp
 	case fsm.Barred:
 		return cli.Failf("To lift the ban: moniker admin ban remove "+string(key), "%s is banned.", shortKey(key))
 	case fsm.Taken:
-		other := a.Refusal.Rival.Display
+		other := a.Refusal.Conflict.Display
 		return cli.Failf("If they are the same user: moniker admin nick unregister "+other,
 			"%s is the key of %s, who has registered this nickname and would be deleted.", shortKey(key), other)
 	case fsm.OfTeam:

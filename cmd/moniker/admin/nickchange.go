@@ -97,7 +97,7 @@ func (c *call) runNickRename(cmd *cobra.Command, args []string) error {
 	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, from)
 		to = nick.Name(chat.WithCompatibleSkeletons(s, before.Owner, to))
-		conflict, _ = s.Lease().Rival(lease.Nick(to), before.Owner)
+		conflict, _ = s.Lease().Conflict(lease.Nick(to), before.Owner)
 	}); err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (c *call) runNickReserve(cmd *cobra.Command, args []string) error {
 		owner = key.In(s).Own()
 		person, _ := s.Keys().Who(owner.First())
 		n = nick.Name(chat.WithCompatibleSkeletons(s, person, n))
-		conflict, _ = s.Lease().Rival(lease.Nick(n), person)
+		conflict, _ = s.Lease().Conflict(lease.Nick(n), person)
 	}); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 		return owned, true
 	}
 	for variant := range nick.Variants(nick.Name(n)) {
-		if owned, found := st.Lease().Rival(lease.Nick(variant), ""); found {
+		if owned, found := st.Lease().Conflict(lease.Nick(variant), ""); found {
 			return owned, true
 		}
 	}
@@ -30,7 +30,7 @@ func OwnerWithoutLegacyLookAlikes(st *fsm.State, n lease.Nick) (lease.Status, bo
 	if owned := st.Lease().Name(n.Key); owned.State != lease.Free {
 		return owned, true
 	}
-	return st.Lease().Rival(n, "")
+	return st.Lease().Conflict(n, "")
 }
 
 // LastOwner returns the newest entry in a nickname's owner log that names an owner.

@@ -36,7 +36,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if refusal == nil {
 		return u.Lang.Text("%s belongs to another key.", n.Display)
 	}
-	conflict := refusal.Rival
+	conflict := refusal.Conflict
 	var now id.Time
 	var grace, ttl id.Duration
 	var key id.Fingerprint

@@ -81,7 +81,7 @@ func suggestNick(st *fsm.State, who id.Identity, wanted lease.Nick) (name string
 		return "", false
 	}
 	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
-		_, taken := st.Lease().Rival(chat.WithCompatibleSkeletons(st, who, n), who)
+		_, taken := st.Lease().Conflict(chat.WithCompatibleSkeletons(st, who, n), who)
 		return taken
 	})
 	return n.Display, ok

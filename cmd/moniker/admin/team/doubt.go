@@ -50,11 +50,11 @@ func (p *planner) conflict(a account) *Doubt {
 		return doubt
 	}
 	switch answer := s.MayReserve(a.identity, a.name); {
-	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
+	case answer.Code == fsm.Taken && answer.Refusal.Conflict.Team:
 		return a.doubtf("Spell the nickname as before, or choose one that looks different.",
-			"the nickname looks like the team's nickname %s", answer.Refusal.Rival.Display)
+			"the nickname looks like the team's nickname %s", answer.Refusal.Conflict.Display)
 	case answer.Code == fsm.Taken:
-		other := answer.Refusal.Rival.Display
+		other := answer.Refusal.Conflict.Display
 		return a.doubtf(releaseNickHint(other), "the nickname looks like %s, who is another user", other)
 	case answer.Code != fsm.OK:
 		return a.doubtf("Raise the setting limit.names or limit.all.names.", "the limit of %d nicknames is reached", answer.Refusal.Limit)

@@ -98,7 +98,7 @@ func TestRefusedReattachPromptsForAnotherNickname(t *testing.T) {
 		w.Apply(w.N1.Inc, fsm.Release{Session: seat.Holds().Session})
 		mallory := fronttest.StartServer(t, w.N2, nil).LogInWithKey("alice", "mallory", true)
 		mallory.WaitForText("#lobby alice> ")
-		seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Rival: w.NickStatus("alice")}})
+		seat.ForceDetach(&fsm.Answer{Code: fsm.Taken, Verdict: stream.Next, Refusal: &fsm.Refusal{Conflict: w.NickStatus("alice")}})
 		alice.WaitForText("alice belongs to another key, and its owner is connected.")
 		alice.WaitForText("Another nickname [alice2]: ")
 		alice.Type("\r")
