@@ -100,13 +100,13 @@ func (a Actor) isExactMemberNick(word string) bool {
 	})
 }
 
-// accentedRivals keeps the mention of a user such as Áll from being taken for a word. It implements match.Rivals.
-type accentedRivals struct {
+// accentedNickOwners keeps the mention of a user such as Áll from being taken for a word. It implements match.OtherOwners.
+type accentedNickOwners struct {
 	view lookup.View
 	word string
 }
 
-func (r accentedRivals) Own(spelling string) bool {
+func (r accentedNickOwners) Own(spelling string) bool {
 	n, err := nick.Parse(spelling)
 	return err == nil && n.Key != r.word && fsm.Query(r.view, func(st *fsm.State) bool { return st.Lease().Name(n.Key).State != lease.Free })
 }
@@ -118,7 +118,7 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	}
 	present := a.memberNickMatcher()
 	for _, word := range words {
-		search := match.MentionSearch{Name: word, NeedsSign: true, Rivals: accentedRivals{a.View, word}}
+		search := match.MentionSearch{Name: word, NeedsSign: true, OtherOwners: accentedNickOwners{a.View, word}}
 		if search.In(text, verbatim, present) {
 			return word
 		}

@@ -59,7 +59,7 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 			names = append(names, other)
 		}
 	}
-	search := match.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: OtherUsers{view, who}}
+	search := match.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, OtherOwners: OtherUsers{view, who}}
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
@@ -133,7 +133,7 @@ func (r *Rule) isSelfAddressed(m *history.Message) bool {
 	}
 	addresses := signed || strings.HasPrefix(after, ":") || strings.HasPrefix(after, "：")
 	spells := func(name string) bool { return match.Fold(name) == match.Fold(word) }
-	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.Rivals.Own(word)
+	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.OtherOwners.Own(word)
 }
 
 // OtherUsers checks whether a nickname is owned by a user other than Except.
@@ -142,7 +142,7 @@ type OtherUsers struct {
 	Except id.Identity
 }
 
-// Own reports whether another user owns the nickname. It implements match.Rivals, and takes the state's lock.
+// Own reports whether another user owns the nickname. It implements match.OtherOwners, and takes the state's lock.
 func (u OtherUsers) Own(name string) (is bool) {
 	u.View(func(st *fsm.State) {
 		who, found := ownerOf(st, name)

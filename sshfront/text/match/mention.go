@@ -22,18 +22,18 @@ const (
 // exist. After examining maxExaminedBytes bytes, it counts every match as a mention unless the match is inside a
 // Latin word.
 type MentionSearch struct {
-	Name       string
-	OtherNames string // the user's other nicknames, separated by spaces
-	Keywords   string // space-separated keywords, which match anywhere as whole words
-	NeedsSign  bool   // match only @nickname, and only outside code
-	Rivals     Rivals // recognizes other users' nicknames that fold to the same string; may be nil
+	Name        string
+	OtherNames  string      // the user's other nicknames, separated by spaces
+	Keywords    string      // space-separated keywords, which match anywhere as whole words
+	NeedsSign   bool        // match only @nickname, and only outside code
+	OtherOwners OtherOwners // recognizes other users' nicknames that fold to the same string; may be nil
 
 	lookups, examined int
 }
 
-// Rivals lets a mention search distinguish users whose nicknames become equal once case and accents are removed, such
+// OtherOwners lets a mention search distinguish users whose nicknames become equal once case and accents are removed, such
 // as José and Jose.
-type Rivals interface {
+type OtherOwners interface {
 	// Own reports whether the given nickname is owned by another user, not by the user whose mentions are being
 	// searched for.
 	Own(name string) bool
@@ -89,11 +89,11 @@ func yieldKeywordMatches(word, text string, yield func(from, to int) bool) bool 
 // isOtherUsersNickname reports whether the text that matched the user's nickname is actually the nickname of another
 // user. For example, Jose matches José because matching ignores accents.
 func (s *MentionSearch) isOtherUsersNickname(spelling, name string) bool {
-	if s.Rivals == nil || strings.EqualFold(spelling, name) {
+	if s.OtherOwners == nil || strings.EqualFold(spelling, name) {
 		return false
 	}
 	s.lookups++
-	return s.lookups <= maxLookups && s.Rivals.Own(spelling)
+	return s.lookups <= maxLookups && s.OtherOwners.Own(spelling)
 }
 
 // yieldNicknameMentions calls yield for each mention of name in text. It returns false if yield stopped the
