@@ -38,7 +38,7 @@ func (s *State) MayCall(name string, who id.Identity) Answer {
 	switch {
 	case s.meta.level < callLevel:
 		return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: callLevel}}
-	case s.setting.Get(setting.Allowlist) == 0 && !s.Runs(name, who):
+	case s.setting.Get(setting.Allowlist) == 0 && !s.IsRoomOperator(name, who):
 		return refuse(NotOperator)
 	case isBot:
 		return s.checkAlert(name, who, r.Called.ByBot, s.setting.Span(setting.HereInterval))
@@ -67,7 +67,7 @@ func (s *State) checkAlert(name string, who id.Identity, last id.Time, interval 
 	switch {
 	case s.setting.Get(setting.Here) == 0:
 		return refuse(NotAllowed)
-	case s.limitsAlertsBySize() && int64(s.rooms.Size(name)) > members && !s.Runs(name, who):
+	case s.limitsAlertsBySize() && int64(s.rooms.Size(name)) > members && !s.IsRoomOperator(name, who):
 		return Answer{Code: NotOperator, Refusal: &Refusal{Limit: members}}
 	case last > 0 && wait > 0:
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait}}

@@ -406,7 +406,7 @@ func countMessagesFrom(all []history.Message, who id.Identity) (n int) {
 // a direct conversation.
 func (t *tx) canDeleteOthersMessages(place string, who id.Identity) bool {
 	_, _, direct := room.Partners(place)
-	return !direct && t.Runs(place, who)
+	return !direct && t.IsRoomOperator(place, who)
 }
 
 // React adds or removes a user's reaction to a message. It is idempotent. The number of distinct reactions per

@@ -12,17 +12,19 @@ import (
 	"moniker/fsm/setting"
 )
 
-// Runs reports whether a user is an operator of a room. Cluster operators are operators of every room.
-func (s *State) Runs(name string, who id.Identity) bool { return s.RunsFunc(name)(who) }
+// IsRoomOperator reports whether a user is an operator of a room. Cluster operators are operators of every room.
+func (s *State) IsRoomOperator(name string, who id.Identity) bool {
+	return s.IsRoomOperatorFunc(name)(who)
+}
 
-// RunsFunc returns a predicate that reports whether a user is an operator of the room. The predicate is valid until
-// the state changes. It is faster than calling Runs for many users, because it scans the members for an acting
+// IsRoomOperatorFunc returns a predicate that reports whether a user is an operator of the room. The predicate is valid until
+// the state changes. It is faster than calling IsRoomOperator for many users, because it scans the members for an acting
 // operator only once.
-func (s *State) RunsFunc(name string) func(id.Identity) bool {
+func (s *State) IsRoomOperatorFunc(name string) func(id.Identity) bool {
 	_, exists := s.rooms.Room(name)
 	acting, hasActing := s.actingOperator(name)
 	return func(who id.Identity) bool {
-		return exists && (s.isClusterOperator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || (hasActing && who == acting))
+		return exists && (s.isClusterOperator(who) || s.rooms.IsOperator(room.Participant{Place: name, Who: who}) || (hasActing && who == acting))
 	}
 }
 
@@ -100,7 +102,7 @@ func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, b
 // user themselves.
 func (s *State) Hushed(place string, who, reader id.Identity) bool {
 	_, muted := s.Barred(place, ban.Mute, who)
-	return muted && who != reader && !s.isClusterOperator(reader) && !s.Runs(place, reader)
+	return muted && who != reader && !s.isClusterOperator(reader) && !s.IsRoomOperator(place, reader)
 }
 
 // Unregistered reports whether a user is denied login because the cluster requires a registered nickname and they
@@ -129,7 +131,7 @@ func (s *State) hasRegisteredNick(who id.Identity) bool {
 // isExcludedAsUnregistered reports whether a room requires a registered nickname and the user has none. Room
 // operators are exempt.
 func (s *State) isExcludedAsUnregistered(name string, who id.Identity) bool {
-	return s.rooms.Registered(name) && !s.hasRegisteredNick(who) && !s.Runs(name, who) && !s.wasLastRoomOperator(name, who)
+	return s.rooms.Registered(name) && !s.hasRegisteredNick(who) && !s.IsRoomOperator(name, who) && !s.wasLastRoomOperator(name, who)
 }
 
 // IsOperator reports whether a user is an operator of the cluster.
@@ -187,7 +189,7 @@ func (s *State) isPostingDenied(place string, who id.Identity, a *Answer) bool {
 	if s.isMutedOrUnregistered(place, who, a) {
 		return true
 	}
-	if r, _ := s.rooms.Room(place); r.ReadOnly && !s.Runs(place, who) {
+	if r, _ := s.rooms.Room(place); r.ReadOnly && !s.IsRoomOperator(place, who) {
 		*a = refuse(ReadOnly)
 		return true
 	}
@@ -253,7 +255,7 @@ func (s *State) isDisqualifiedByMute(name string, who id.Identity) bool {
 func (s *State) eligibleSuccessorFilter(leaving room.Participant) func(id.Identity) bool {
 	eligible := s.eligibleOperatorFilter(leaving.Place)
 	stays := func(who id.Identity) bool { return who != leaving.Who && eligible(who) }
-	if !s.rooms.Runs(leaving) || s.rooms.HasMember(leaving.Place, stays) {
+	if !s.rooms.IsOperator(leaving) || s.rooms.HasMember(leaving.Place, stays) {
 		return eligible
 	}
 	return func(who id.Identity) bool { return !s.isDisqualifiedByMute(leaving.Place, who) }
@@ -267,7 +269,7 @@ func (t *tx) admitPost(who id.Identity, place string) (Answer, bool) {
 		return a, false
 	}
 	r, _ := t.rooms.Room(place)
-	if r.Slow == 0 || t.Runs(place, who) {
+	if r.Slow == 0 || t.IsRoomOperator(place, who) {
 		return Answer{}, true
 	}
 	seat := room.Participant{Place: place, Who: who}
@@ -285,7 +287,7 @@ func (t *tx) authorizeRoomOperator(s id.Session, token id.Token, name string) (r
 	switch {
 	case !ok:
 		return room.Actor{}, a, false
-	case t.Runs(name, row.Identity):
+	case t.IsRoomOperator(name, row.Identity):
 		if t.isPostingDenied(name, row.Identity, &a) { // a muted operator could otherwise publish text in topics and kick reasons
 			return room.Actor{}, a, false
 		}

@@ -417,7 +417,7 @@ func (c Invite) run(t *tx) Answer {
 		return a
 	}
 	r, _ := t.rooms.Room(c.Room)
-	isOperator := t.Runs(c.Room, row.Identity)
+	isOperator := t.IsRoomOperator(c.Room, row.Identity)
 	switch {
 	case !isOperator && !t.rooms.In(c.Room, row.Identity):
 		return refuse(NotInRoom)
@@ -498,7 +498,7 @@ func (c RoomOperator) run(t *tx) Answer {
 		return refuse(NotThere)
 	case !c.On && t.isActingOperator(c.Room, c.Who):
 		return refuse(LastOperator)
-	case t.rooms.Runs(seat) == c.On:
+	case t.rooms.IsOperator(seat) == c.On:
 		return Answer{Code: OK}
 	case c.On && int64(newCount) > limit:
 		return refuseTooMany(limit)

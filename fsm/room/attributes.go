@@ -162,8 +162,8 @@ func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
 // operators, and neither does a room for which PartTo found no successor. A default room may have none.
 func (t *Table) Operators(name string) []id.Identity { return t.operators[name] }
 
-// Runs reports whether an identity is an operator of a room.
-func (t *Table) Runs(s Participant) bool {
+// IsOperator reports whether an identity is an operator of a room.
+func (t *Table) IsOperator(s Participant) bool {
 	m, _ := t.members.Get(s)
 	return m.Operator
 }

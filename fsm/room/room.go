@@ -373,7 +373,7 @@ type Departure struct {
 // guest, Room.Awaits stays empty, because a guest cannot return with the same identity.
 func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bool) (at id.Event, deleted bool) {
 	s := d.Participant
-	wasOperator := t.Runs(s)
+	wasOperator := t.IsOperator(s)
 	t.members.Delete(s)
 	tn.Journal.Delete(table.Memberships, s.Place)
 	t.byRoom[s.Place].Delete(s.Who)

@@ -111,8 +111,8 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 					tab.Invite(tn, s, "x", Actor{})
 				}
 			case op == 7:
-				if in && s.Place != Lobby && (!tab.Runs(s) || len(tab.Operators(s.Place)) > 1) {
-					tab.SetOperator(tn, s, !tab.Runs(s), "x", Actor{})
+				if in && s.Place != Lobby && (!tab.IsOperator(s) || len(tab.Operators(s.Place)) > 1) {
+					tab.SetOperator(tn, s, !tab.IsOperator(s), "x", Actor{})
 				}
 			case !in && op < 4:
 				tab.Join(tn, Member{Participant: s}, fakeSkeletons(s.Place), "x")

@@ -18,9 +18,9 @@ type event struct {
 	Bot      bool  `json:"bot,omitempty"`      // the event's user is a bot
 	Verbatim bool  `json:"verbatim,omitempty"` // the text has no markup
 
-	Online bool     `json:"online,omitempty"` // the user who arrived, left or was renamed is connected
-	Rooms  []string `json:"rooms,omitempty"`  // the reader's rooms that announce the arrival, departure or rename
-	Runs   []string `json:"runs,omitempty"`   // the rooms in the Rooms field of which the user is an operator
+	Online     bool     `json:"online,omitempty"` // the user who arrived, left or was renamed is connected
+	Rooms      []string `json:"rooms,omitempty"`  // the reader's rooms that announce the arrival, departure or rename
+	OperatorOf []string `json:"runs,omitempty"`   // the rooms in the Rooms field of which the user is an operator
 }
 
 // annotator adds reader-specific details to the events or messages of one page.
@@ -63,8 +63,8 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 			}
 		}
 		for _, room := range out.Rooms {
-			if st.Runs(room, r.Owner) {
-				out.Runs = append(out.Runs, room)
+			if st.IsRoomOperator(room, r.Owner) {
+				out.OperatorOf = append(out.OperatorOf, room)
 			}
 		}
 	})

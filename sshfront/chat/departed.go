@@ -73,7 +73,7 @@ func (a Actor) sharedRoom(st *fsm.State, other id.Identity) (shares bool, writab
 		}
 		shares = true
 		r, _ := st.Rooms().Room(name)
-		if (!r.ReadOnly || st.Runs(name, a.Who)) && (writable == "" || name == a.Room || (writable == room.Lobby && writable != a.Room)) {
+		if (!r.ReadOnly || st.IsRoomOperator(name, a.Who)) && (writable == "" || name == a.Room || (writable == room.Lobby && writable != a.Room)) {
 			writable = name
 		}
 	}

@@ -37,7 +37,7 @@ type ListedUser struct {
 func (a Actor) Users(names []lookup.Name) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
 	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Name) {
-		isOperator := st.RunsFunc(a.Place)
+		isOperator := st.IsRoomOperatorFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Name(listed.Key)
 			if !lookup.InUse(st, n.Name) || n.Owner != listed.Owner {

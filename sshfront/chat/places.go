@@ -116,7 +116,7 @@ func (a Actor) CheckPlaceIsRoom() error {
 
 // CheckOperator returns an error unless the actor is an operator of their current room.
 func (a Actor) CheckOperator() error {
-	operator := fsm.Query(a.View, func(st *fsm.State) bool { return st.Runs(a.Place, a.Who) })
+	operator := fsm.Query(a.View, func(st *fsm.State) bool { return st.IsRoomOperator(a.Place, a.Who) })
 	if err := a.CheckPlaceIsRoom(); err != nil || operator {
 		return err
 	}
@@ -147,7 +147,7 @@ func PartnerNick(st *fsm.State, place string, who id.Identity) string {
 // IsMemberOrOperator reports whether a user is a member or an operator of a room, and so may list its members and
 // bans.
 func IsMemberOrOperator(st *fsm.State, room string, who id.Identity) bool {
-	return st.Rooms().In(room, who) || st.Runs(room, who)
+	return st.Rooms().In(room, who) || st.IsRoomOperator(room, who)
 }
 
 // IsMemberOf reports whether the actor is a member of a room. The screen may still show a room from which the actor was

@@ -189,7 +189,7 @@ func deleteSearchHit(c Call, n int) Outcome {
 	if err != nil {
 		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + c.Lang.Error(err))
 	}
-	isOperator := fsm.Query(c.View, func(st *fsm.State) bool { return st.Runs(r.Place, c.Who) })
+	isOperator := fsm.Query(c.View, func(st *fsm.State) bool { return st.IsRoomOperator(r.Place, c.Who) })
 	if r.From != c.Who && !isOperator {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}

@@ -189,7 +189,7 @@ func (u User) explainBan(b ban.Ban) string {
 	if id.Identity(b.ID.Subject) == u.Who {
 		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
-	isOperator := fsm.Query(u.View, func(st *fsm.State) bool { return st.Runs(b.ID.Place, u.Who) })
+	isOperator := fsm.Query(u.View, func(st *fsm.State) bool { return st.IsRoomOperator(b.ID.Place, u.Who) })
 	if isOperator {
 		return u.Lang.Text("%s is banned from %s%s. /unban %s first.", b.Nick, place, because, b.Nick)
 	}

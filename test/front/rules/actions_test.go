@@ -59,9 +59,9 @@ var chatActions = []chatAction{
 		return invited
 	}},
 	{"/op carol", `"do":"op",{to},"nick":"carol"`, changesRoom | needsOperator,
-		func(_ *actionFixture, st *fsm.State) bool { return st.Runs("#ops", testkey.ID("carol")) }},
+		func(_ *actionFixture, st *fsm.State) bool { return st.IsRoomOperator("#ops", testkey.ID("carol")) }},
 	{"/deop erin", `"do":"deop",{to},"nick":"erin"`, changesRoom | needsOperator,
-		func(_ *actionFixture, st *fsm.State) bool { return !st.Runs("#ops", testkey.ID("erin")) }},
+		func(_ *actionFixture, st *fsm.State) bool { return !st.IsRoomOperator("#ops", testkey.ID("erin")) }},
 	{"/mute erin {arg}", `"do":"mute",{to},"nick":"erin","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator, hasRoomBan("erin", ban.Mute, true)},
 	{"/unmute frank", `"do":"unmute",{to},"nick":"frank"`, changesRoom | needsOperator, hasRoomBan("frank", ban.Mute, false)},
 	{"/kick frank {arg}", `"do":"kick",{to},"nick":"frank","reason":"{arg}"`, changesRoom | needsUnmuted | needsOperator,
