@@ -64,9 +64,9 @@ func (s *State) isActingOperator(name string, who id.Identity) bool {
 	return ok && acting == who
 }
 
-// Sees reports whether a room is visible to a user. A private room is visible to its members, invited users and
+// CanSee reports whether a room is visible to a user. A private room is visible to its members, invited users and
 // cluster operators. If the room has no operator, it is also visible to the last operator who left.
-func (s *State) Sees(name string, who id.Identity) bool {
+func (s *State) CanSee(name string, who id.Identity) bool {
 	r, exists := s.rooms.Room(name)
 	return exists && (!r.Private || s.rooms.In(name, who) || s.canJoinPrivateRoom(name, who))
 }

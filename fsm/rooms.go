@@ -109,7 +109,7 @@ func (t *tx) checkSpaceForRoom(name string, skeletons [2]string, who id.Identity
 // refuseLookAlikeRoom returns the refusal for a room name that looks like an existing one. The refusal names the
 // existing room only if the user can see it.
 func (t *tx) refuseLookAlikeRoom(other string, who id.Identity) Answer {
-	if !t.Sees(other, who) {
+	if !t.CanSee(other, who) {
 		other = ""
 	}
 	return Answer{Code: Alike, Refusal: &Refusal{Room: other}}

@@ -207,7 +207,7 @@ func TestInvitationToPrivateRoomWorksOnce(t *testing.T) {
 	c.mustApply(incB, joinCommand(dave, token, "#r"))
 	c.mustApply(incB, Part{dave, token, "#r"})
 	c.wantRefused(incB, joinCommand(dave, token, "#r"), Uninvited)
-	if c.s.Sees("#r", "SHA256:dave") || !c.s.Sees("#r", bob) || !c.s.Sees("#lobby", "SHA256:dave") || c.s.Sees("#none", bob) {
+	if c.s.CanSee("#r", "SHA256:dave") || !c.s.CanSee("#r", bob) || !c.s.CanSee("#lobby", "SHA256:dave") || c.s.CanSee("#none", bob) {
 		t.Fatal("who sees what is wrong")
 	}
 	c.wantRefused(incA, Invite{c.session[clara], c.token[clara], "#r", "SHA256:dave"}, NotOperator)
@@ -222,7 +222,7 @@ func TestInvitationToPrivateRoomWorksOnce(t *testing.T) {
 	c.wantRefused(incA, RoomKick{c.session[alice], c.token[alice], "#r", "SHA256:dave", ""}, NotThere)
 	c.mustApply(incA, Invite{c.session[alice], c.token[alice], "#r", "SHA256:dave"})
 	c.reloadFromSnapshot()
-	if !c.s.Sees("#r", "SHA256:dave") || !slices.Equal(c.s.Rooms().InvitedTo("SHA256:dave"), []string{"#r"}) {
+	if !c.s.CanSee("#r", "SHA256:dave") || !slices.Equal(c.s.Rooms().InvitedTo("SHA256:dave"), []string{"#r"}) {
 		t.Fatal("who is invited does not see it")
 	}
 	for _, who := range []id.Identity{alice, bob, clara} {

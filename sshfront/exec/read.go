@@ -136,7 +136,7 @@ func placeOrJoinHint(a chat.Actor, err error) (string, error) {
 		return a.Place, err
 	}
 	word := strings.TrimPrefix(a.Place, "#")
-	sees := fsm.Query(a.View, func(st *fsm.State) bool { return st.Sees(a.Place, a.Who) })
+	sees := fsm.Query(a.View, func(st *fsm.State) bool { return st.CanSee(a.Place, a.Who) })
 	if sees {
 		return a.Place, notInRoomError{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
 	}

@@ -122,7 +122,7 @@ func matchingRoomNames(c Call, word string, all bool) (found []string) {
 			return
 		}
 		for _, r := range st.Rooms().Rooms() {
-			if strings.HasPrefix(r.Name, prefix) && len(found) < maxCandidates && !slices.Contains(joined, r.Name) && st.Sees(r.Name, c.Who) {
+			if strings.HasPrefix(r.Name, prefix) && len(found) < maxCandidates && !slices.Contains(joined, r.Name) && st.CanSee(r.Name, c.Who) {
 				add(r.Name)
 			}
 		}

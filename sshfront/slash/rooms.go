@@ -212,7 +212,7 @@ func runTopic(c Call) Outcome {
 		canSee := false
 		c.View(func(st *fsm.State) {
 			_, exists := st.Rooms().Room(name)
-			canSee = exists && st.Sees(name, c.Who)
+			canSee = exists && st.CanSee(name, c.Who)
 		})
 		switch {
 		case err != nil:

@@ -92,7 +92,7 @@ func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	}
 	p.Zone, _ = own.Own(profile.Zone)
 	for _, room := range st.Rooms().Of(n.Owner) {
-		if st.Sees(room, reader) {
+		if st.CanSee(room, reader) {
 			p.Rooms = append(p.Rooms, room)
 		}
 	}
@@ -133,7 +133,7 @@ type Room struct {
 // Connected field is left zero, because counting in a large room would hold the state's lock for too long.
 func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	r, _ := st.Rooms().Room(name)
-	if !st.Sees(name, reader) {
+	if !st.CanSee(name, reader) {
 		return Room{}, false
 	}
 	return Room{

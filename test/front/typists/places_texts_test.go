@@ -65,7 +65,7 @@ type readAccessSnapshot struct {
 
 func newReadAccessSnapshot(st *fsm.State) readAccessSnapshot {
 	v := readAccessSnapshot{applied: st.Applied(), open: readablePlaces(st)}
-	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.Sees(placeRoom, testkey.ID("alice")) {
+	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.CanSee(placeRoom, testkey.ID("alice")) {
 		v.topic = ops.Topic.Text
 	}
 	return v
