@@ -97,10 +97,10 @@ func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, b
 	return b, ok
 }
 
-// Hushed reports whether a user's status texts, such as their away message, are hidden from a reader because the user
+// HidesStatusTexts reports whether a user's status texts, such as their away message, are hidden from a reader because the user
 // is muted in a place. An empty place means the whole cluster. The texts are never hidden from operators or from the
 // user themselves.
-func (s *State) Hushed(place string, who, reader id.Identity) bool {
+func (s *State) HidesStatusTexts(place string, who, reader id.Identity) bool {
 	_, muted := s.Barred(place, ban.Mute, who)
 	return muted && who != reader && !s.isClusterOperator(reader) && !s.IsRoomOperator(place, reader)
 }

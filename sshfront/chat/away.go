@@ -54,7 +54,7 @@ func (a Actor) CurrentAbsence(who id.Identity) (away Absence, is bool) {
 // VisibleAbsence returns a user's away status in st, omitting the reason if the actor may not see it.
 func (a Actor) VisibleAbsence(st *fsm.State, who id.Identity) (away Absence, is bool) {
 	away, is = AbsenceOf(st, who)
-	if st.Hushed(a.Place, who, a.Who) {
+	if st.HidesStatusTexts(a.Place, who, a.Who) {
 		away.Text = ""
 	}
 	return away, is

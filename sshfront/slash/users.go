@@ -271,7 +271,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
 	n.away, n.isAway = c.VisibleAbsence(st, n.Owner)
-	n.muted = st.Hushed(c.Place, n.Owner, asker)
+	n.muted = st.HidesStatusTexts(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), lookup.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
 	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {

@@ -84,7 +84,7 @@ func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 		p.Key = lookup.DisplayKey(st, n.Owner)
 	}
 	own := st.Profiles().Of(n.Owner)
-	if !st.Hushed("", n.Owner, reader) {
+	if !st.HidesStatusTexts("", n.Owner, reader) {
 		away, _ := st.Away(n.Owner)
 		p.AwayText = away.Text
 		p.Pronouns = own.Get(profile.Pronouns)
