@@ -43,7 +43,7 @@ const (
 	TooOld            // the message is too old to be changed (Refusal.Limit)
 	NoGuests          // guests are not allowed
 	NoKey             // the feature requires an SSH key, so it is not available to guests
-	Barred            // the identity is banned from the room or the cluster (Refusal.Ban)
+	Banned            // the identity is banned from the room or the cluster (Refusal.Ban)
 	Silenced          // the identity is muted in the room or the cluster (Refusal.Ban)
 	TooSoon           // the room is in slow mode (Refusal.Wait)
 	Uninvited         // the room is private and the identity is not invited
@@ -85,7 +85,7 @@ func (c Code) String() string {
 		KeyDenied: "the key was removed", NotByKey: "the key is another's", NoSuchCode: "no such code", LastKey: "the last key",
 		KeyTaken:  "the key is bound already",
 		NotAuthor: "another's words", TooOld: "too old", NoGuests: "no guests", NoKey: "a guest's",
-		Barred: "banned", Silenced: "muted", TooSoon: "too soon", Uninvited: "not invited", NotOperator: "does not run the room",
+		Banned: "banned", Silenced: "muted", TooSoon: "too soon", Uninvited: "not invited", NotOperator: "does not run the room",
 		LastOperator: "the last who runs the room", IsOperator: "an operator", NotAllowed: "not on the list",
 		Alike: "looks like another", Outdated: "its release is too old", HeldBack: "a member's release is too old",
 		NeedsLevel: "needs a newer feature level",

@@ -67,7 +67,7 @@ func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Why, by roo
 		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Why: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
-	t.queueOfflineNotice(who, people.PutOut{Place: name, Barred: cause == turn.Barred, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
+	t.queueOfflineNotice(who, people.PutOut{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
 	return at
 }
 
@@ -154,9 +154,9 @@ func (c RoomBan) run(t *tx) Answer {
 	t.rooms.Uninvite(t.Turn, seat)
 	switch {
 	case t.rooms.In(c.Room, c.Who):
-		t.removeFromRoom(c.Room, c.Who, turn.Barred, by, c.Reason)
+		t.removeFromRoom(c.Room, c.Who, turn.WasBanned, by, c.Reason)
 	case invited:
-		t.queueOfflineNotice(c.Who, people.PutOut{Place: c.Room, Barred: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
+		t.queueOfflineNotice(c.Who, people.PutOut{Place: c.Room, Banned: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
 	}
 	return okWithEvent(at)
 }
@@ -287,7 +287,7 @@ func (t *tx) resolveBanSubject(who id.Identity, what ban.Kind) (id.Identity, Ans
 func (t *tx) endBannedSessions(who, by id.Identity) {
 	for _, sid := range t.lease.Of(who) {
 		s, _ := t.lease.Session(sid)
-		t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.Barred, by)
+		t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.WasBanned, by)
 	}
 	t.revokePushTopic(who)
 }

@@ -132,7 +132,7 @@ func (t *tx) checkKeyAssignable(who id.Identity, key id.Fingerprint) (Answer, bo
 		return refuse(OfTeam), false
 	}
 	if b, banned := t.Barred("", ban.Out, key.Own()); banned {
-		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
+		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	return Answer{}, true
 }

@@ -259,7 +259,7 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st.wantRefused(incA, AssignKey{alice, phone, ""}, Taken)
 	st.mustApply(incB, KeepName{phoneSession, token, false})
 	st.mustApply(incA, Ban{What: ban.Out, Subject: "SHA256:banned"})
-	st.wantRefused(incA, AssignKey{alice, "SHA256:banned", ""}, Barred)
+	st.wantRefused(incA, AssignKey{alice, "SHA256:banned", ""}, Banned)
 	st.mustApply(incA, AddOperator{phone.Own(), "", ""})
 	st.wantRefused(incA, AssignKey{alice, phone, ""}, KeyTaken)
 	st.mustApply(incA, RemoveOperator{phone.Own()})

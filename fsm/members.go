@@ -334,7 +334,7 @@ func (c RemoveOperator) run(t *tx) Answer {
 	}
 	for _, name := range slices.Clone(t.rooms.Of(who)) {
 		if b, banned := t.bans.Get(ban.Key{Place: name, Kind: ban.Out, Subject: string(who)}); banned {
-			t.removeFromRoom(name, who, turn.Barred, room.Actor{Who: b.By, Nick: b.ByNick}, b.Reason)
+			t.removeFromRoom(name, who, turn.WasBanned, room.Actor{Who: b.By, Nick: b.ByNick}, b.Reason)
 		}
 	}
 	return okWithEvent(at)

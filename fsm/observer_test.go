@@ -300,7 +300,7 @@ func (o *observer) checkOwnerCanReclaim(t *observedEntry) {
 		if i > 0 || !owned || mine.owner != c.Identity || exists || c.Session.Incarnation != p.From || o.findConflictingNick(c.Nick, c.Identity) != "" {
 			continue // check only an entry's first command, because the observer does not know the state between commands
 		}
-		if a.Code == Barred || a.Code == NotAllowed {
+		if a.Code == Banned || a.Code == NotAllowed {
 			continue // a ban or the allowlist may lock out even the nickname's owner
 		}
 		atLimit := o.countLiveSessions(c.Identity) >= o.previous.values[setting.LimitSessions]

@@ -145,7 +145,7 @@ func (s *State) isClusterOperator(who id.Identity) bool {
 // checkClusterAccess reports whether an identity may log in with the given key, and returns the refusal if not.
 func (t *tx) checkClusterAccess(who id.Identity, key id.Fingerprint) (Answer, bool) {
 	if b, found := t.Barred("", ban.Out, who); found {
-		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
+		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	if t.UnlistedKey(key) {
 		return refuse(NotAllowed), false
@@ -160,7 +160,7 @@ func (t *tx) checkClusterAccess(who id.Identity, key id.Fingerprint) (Answer, bo
 // exist yet.
 func (t *tx) checkRoomAccess(name string, who id.Identity) (Answer, bool) {
 	if b, found := t.Barred(name, ban.Out, who); found {
-		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
+		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	if r, _ := t.rooms.Room(name); r.Private && !t.canJoinPrivateRoom(name, who) {
 		return refuse(Uninvited), false

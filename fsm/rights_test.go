@@ -111,7 +111,7 @@ func TestFormerOperatorCanRejoinPrivateRoomThatHasNoOperator(t *testing.T) {
 	st.wantStoredRoomOperators(hana.who)
 
 	admin.mustApply(RoomBan{Room: chess, What: ban.Out, Who: hana.who})
-	hana.wantRefused(joinCommand(id.Session{}, 0, chess), Barred)
+	hana.wantRefused(joinCommand(id.Session{}, 0, chess), Banned)
 	admin.mustApply(RoomUnban{Room: chess, What: ban.Out, Who: hana.who})
 	admin.mustApply(RoomOperator{Room: chess, Who: troll.who, On: true})
 	hana.wantRefused(joinCommand(id.Session{}, 0, chess), Uninvited)

@@ -434,7 +434,7 @@ func (c Invite) run(t *tx) Answer {
 		return refuse(Exists)
 	}
 	if b, banned := t.Barred(c.Room, ban.Out, c.Who); banned {
-		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}
+		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}
 	}
 	if t.isDirectMessageDenied(row.Identity, c.Who, &a) {
 		return a

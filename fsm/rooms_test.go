@@ -155,7 +155,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 		p, _ := c.s.People().Get(bob)
 		var got []string
 		for _, n := range p.News {
-			got = append(got, fmt.Sprint(n.Place, " ", n.Barred, " ", n.By, " ", n.ByNick, " ", n.Reason))
+			got = append(got, fmt.Sprint(n.Place, " ", n.Banned, " ", n.By, " ", n.ByNick, " ", n.Reason))
 		}
 		if !slices.Equal(got, want) {
 			t.Fatalf("bob is told %q, want %q", got, want)
@@ -270,18 +270,18 @@ func TestBanEndsWhenItExpires(t *testing.T) {
 	c.wantRefused(incA, by(ban.Out, MaxBan+1), BadName)
 	c.mustApply(incA, by(ban.Out, 5*id.Second))
 	c.wantEvents(turn.Banned, turn.RoomParted)
-	a := c.wantRefused(incA, c.joinCommand(bob, "#r"), Barred)
+	a := c.wantRefused(incA, c.joinCommand(bob, "#r"), Banned)
 	if b := a.Refusal.Ban; b.ByNick != "alice" || b.Reason != "spam" || b.Until != c.now.Add(5*id.Second) {
 		t.Fatalf("he is refused with %+v", b)
 	}
-	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", bob}, Barred)
+	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", bob}, Banned)
 	if due, ok := c.s.Due(); !ok || due != c.now.Add(5*id.Second) {
 		t.Fatalf("a Tick is due at %d, %v", due, ok)
 	}
 	c.reloadFromSnapshot()
 	c.advanceTime(5*id.Second - 1)
 	c.tick()
-	c.wantRefused(incA, c.joinCommand(bob, "#r"), Barred)
+	c.wantRefused(incA, c.joinCommand(bob, "#r"), Banned)
 	c.advanceTime(1)
 	c.tick()
 	c.wantEvents(turn.Unbanned)
@@ -377,11 +377,11 @@ func TestBanEndsSessionsAndBlocksLogin(t *testing.T) {
 	c.wantRefused(incA, Ban{ban.Mute, "192.0.2.0/24", 0, "", ""}, BadName)
 	c.mustApply(incA, Ban{ban.Out, string(bob), id.Hour, "spam", alice})
 	c.wantEvents(turn.Banned, turn.Detached, turn.Detached, turn.Graced)
-	if e := c.last.Events[1]; e.Why != turn.Barred || e.By != alice {
+	if e := c.last.Events[1]; e.Why != turn.WasBanned || e.By != alice {
 		t.Fatalf("he is out because of %+v", e)
 	}
 	c.wantNick("bob", lease.Grace, bob)
-	if a := c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Barred); a.Refusal.Ban.Reason != "spam" {
+	if a := c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Banned); a.Refusal.Ban.Reason != "spam" {
 		t.Fatalf("he is refused with %+v", a.Refusal)
 	}
 	c.wantRefused(incA, c.postCommand(bob, "#r"), NoSession)
@@ -519,7 +519,7 @@ func TestBanningAndAllowlistingFindUserByAnyOfTheirKeys(t *testing.T) {
 		c.mustApply(incA, AddKey{"SHA256:second", keyring.Proof{7}})
 		c.mustApply(incA, Ban{ban.Out, "SHA256:second", 0, "", ""})
 		c.wantEvents(turn.Banned, turn.Detached, turn.Graced)
-		c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Barred)
+		c.wantRefused(incA, Attach{Session: sessionID(incA, 9), Identity: bob, Nick: nick("bob")}, Banned)
 		c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})
 		c.mustApply(incA, Ban{ban.Out, string(bob), 0, "", ""})
 		c.mustApply(incA, Unban{ban.Out, "SHA256:second", ""})

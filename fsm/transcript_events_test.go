@@ -104,7 +104,7 @@ func formatReason(y turn.Why) string {
 		turn.Evicted: "it gave way to a newer one", turn.WasReserved: "it was reserved", turn.Unused: "it was not used for too long",
 		turn.Unregistered: "its registration was ended",
 		turn.KeyMoved:     "its owner's key is another's now", turn.KeyGone: "the key it came by was removed",
-		turn.Kicked: "kicked", turn.Barred: "banned", turn.Over: "its time is over",
+		turn.Kicked: "kicked", turn.WasBanned: "banned", turn.Over: "its time is over",
 		turn.Moved: "an operator's hand", turn.ForCommand: "for a command", turn.Erased: "erased", turn.RoomGone: "the room was deleted",
 	}
 	return texts[y]

@@ -45,7 +45,7 @@ const (
 // PutOut is a notice that a user was removed from a room while offline.
 type PutOut struct {
 	Place  string
-	Barred bool // the user was banned
+	Banned bool // the user was banned
 	By     id.Identity
 	ByNick string
 	Reason string
@@ -90,7 +90,7 @@ func (p *Person) Code(x *wire.Coder) {
 	})
 	wire.List(x, &p.News, News, func(x *wire.Coder, n *PutOut) {
 		wire.String(x, &n.Place, maxPlace)
-		x.Flags(&n.Barred, &n.Deleted)
+		x.Flags(&n.Banned, &n.Deleted)
 		wire.String(x, &n.By, maxName)
 		wire.String(x, &n.ByNick, maxName)
 		wire.String(x, &n.Reason, maxReason)

@@ -143,7 +143,7 @@ const (
 	KeyMoved                    // the key was added to another identity
 	KeyGone                     // the session's key was removed
 	Kicked                      // a room operator removed the user
-	Barred                      // the user was banned
+	WasBanned                   // the user was banned
 	Over                        // the ban or mute expired
 	Moved                       // an operator renamed the user
 	ForCommand                  // the session only ran an exec command, so other users are not notified

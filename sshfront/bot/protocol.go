@@ -175,7 +175,7 @@ var errorNames = map[fsm.Code]string{
 	fsm.NoSuchName:   "no such name",
 	fsm.NotThere:     "no such message",
 	fsm.NotTheirs:    "other owner",
-	fsm.Barred:       "banned",
+	fsm.Banned:       "banned",
 	fsm.Silenced:     "muted",
 	fsm.TooSoon:      "slow mode",
 	fsm.Uninvited:    "private room",

@@ -148,9 +148,9 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 		switch {
 		case n.Deleted:
 			text = l.Text("An operator has deleted %s, with all its messages", n.Place)
-		case n.Barred && n.ByNick != "":
+		case n.Banned && n.ByNick != "":
 			text = l.Text("You were banned from %s by %s", n.Place, n.ByNick)
-		case n.Barred:
+		case n.Banned:
 			text = l.Text("You were banned from %s", n.Place)
 		case n.ByNick != "":
 			text = l.Text("You were kicked from %s by %s", n.Place, n.ByNick)
@@ -158,7 +158,7 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 			text = l.Text("You were kicked from %s", n.Place)
 		}
 		switch b, holds := st.Barred(n.Place, ban.Out, who); {
-		case !n.Barred:
+		case !n.Banned:
 		case !holds:
 			text = l.Text("%s, and can join it again", text)
 		case b.Until == 0:

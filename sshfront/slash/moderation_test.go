@@ -117,7 +117,7 @@ func TestRenamedUserCanBeBannedUsingFormerNick(t *testing.T) {
 	w.mustRunAndApply("alice", "/ban bob")
 	bob := w.users["bob"]
 	bob.token = w.mustApply(w.incs[0], fsm.Claim{Session: bob.session, Nick: mustParseNick(t, "bob")}).Token
-	if _, a := w.runAndApply("bob", "/join ops"); a.Code != fsm.Barred {
+	if _, a := w.runAndApply("bob", "/join ops"); a.Code != fsm.Banned {
 		t.Errorf("bob enters: %v", a.Code)
 	}
 }

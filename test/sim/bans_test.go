@@ -42,7 +42,7 @@ func TestBanEndsSessionsOnEveryNode(t *testing.T) {
 		}
 		for _, n := range c.Nodes {
 			c.Await(n.Name+" serves", n.IsServing)
-			if _, a := claimNick(t, n, mallory, "mallory"); a.Code != fsm.Barred || a.Refusal.Ban.Reason != "spam" {
+			if _, a := claimNick(t, n, mallory, "mallory"); a.Code != fsm.Banned || a.Refusal.Ban.Reason != "spam" {
 				t.Errorf("the banned user's claim through %s was answered with %v", n.Name, a.Code)
 			}
 			n.View(func(s *fsm.State) {

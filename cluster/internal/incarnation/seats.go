@@ -75,7 +75,7 @@ func (ss *Seats) onIncarnationEnded(inc id.Incarnation) {
 // SSH key may no longer belong to the user.
 func (ss *Seats) onSessionEnded(session id.Session, reason turn.Why) {
 	switch reason {
-	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
+	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.WasBanned, turn.Erased:
 	default:
 		return
 	}

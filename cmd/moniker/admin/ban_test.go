@@ -21,7 +21,7 @@ func TestBanAppliesToWholeCluster(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	expectExactOutput(t, f.run(80, "ban add alice --for 2h --reason spam"), 0, "alice (SHA256:JKd708Me) is banned for 2 h. 1 session ended.\n", "")
-	if a := f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: testNick("alice")}); a.Code != fsm.Barred {
+	if a := f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: testNick("alice")}); a.Code != fsm.Banned {
 		t.Errorf("she is back: %v", a.Code)
 	}
 	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This ban is permanent.\n")

@@ -119,7 +119,7 @@ func lookupEventKind(k turn.Kind) eventKindInfo {
 // classifyEvent returns the category of an event. Leaving a room voluntarily and changing one's own message are not
 // moderation, so those events are hidden.
 func classifyEvent(e *turn.Event) eventCategory {
-	if (e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred) || (e.Kind == turn.Amended && e.By == "") {
+	if (e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.WasBanned) || (e.Kind == turn.Amended && e.By == "") {
 		return categoryHidden
 	}
 	return lookupEventKind(e.Kind).category

@@ -275,7 +275,7 @@ func (c *call) keyAnswerToError(a fsm.Answer, who resolvedTarget, key id.Fingerp
 		return cli.Failf("Add another one first: moniker admin key add "+name+" KEY", "%s is the only key of %s.", shortKey(key), name)
 	case fsm.NoSuchName:
 		return cli.Failf("To give a nickname to the key: moniker admin nick reserve NAME KEY", "the cluster does not remember %s.", name)
-	case fsm.Barred:
+	case fsm.Banned:
 		return cli.Failf("To lift the ban: moniker admin ban remove "+string(key), "%s is banned.", shortKey(key))
 	case fsm.Taken:
 		other := a.Refusal.Conflict.Display

@@ -343,7 +343,7 @@ func (a *Attachment) WhyEnded() *End {
 	case !v.canStayConnected():
 		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.unlisted, logReason: v.rejectionReason()}
 	}
-	reason, ended := map[turn.Why]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
+	reason, ended := map[turn.Why]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[why]
 	if !ended {
 		return nil
 	}

@@ -234,7 +234,7 @@ var causes = map[turn.Why]string{
 	turn.KeyMoved:     "key is another's now",
 	turn.KeyGone:      "key removed",
 	turn.Kicked:       "put out",
-	turn.Barred:       "banned",
+	turn.WasBanned:    "banned",
 	turn.Over:         "its time is over",
 	turn.Moved:        "renamed by an operator",
 	turn.ForCommand:   "for a command",

@@ -53,7 +53,7 @@ func TestAllNoticesAreTranslatedToChinese(t *testing.T) {
 	u, check := newChineseUser(t)
 	shown := map[turn.Kind]bool{}
 	for _, kind := range turn.Kinds() {
-		for _, why := range []turn.Why{0, turn.Barred, turn.ByOperator, turn.KeyGone, turn.Evicted} {
+		for _, why := range []turn.Why{0, turn.WasBanned, turn.ByOperator, turn.KeyGone, turn.Evicted} {
 			for _, e := range []turn.Event{
 				{Identity: "A", To: "A"},
 				{Identity: "A", Place: "#运维", ByNick: "小明", For: 90 * id.Second, Text: "刷屏"},

@@ -61,9 +61,9 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 		if mine {
 			return u.Lang.Text("An operator has deleted %s, with all its messages", e.Place)
 		}
-	case e.Kind == turn.RoomParted && mine && e.Why == turn.Barred:
+	case e.Kind == turn.RoomParted && mine && e.Why == turn.WasBanned:
 		return u.Lang.Text("You were banned from %s%s", e.Place, u.banDetails(e, row))
-	case e.Kind == turn.RoomParted && here && e.Why == turn.Barred:
+	case e.Kind == turn.RoomParted && here && e.Why == turn.WasBanned:
 		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, row))
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
 		return u.Lang.Text("You were kicked from %s%s", e.Place, u.actionDetails(e, row))

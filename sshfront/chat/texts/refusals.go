@@ -30,7 +30,7 @@ func (u User) refusalText(a fsm.Answer) string {
 		r = *a.Refusal
 	}
 	switch limit := FormatCount(int(r.Limit)); a.Code {
-	case fsm.Barred:
+	case fsm.Banned:
 		return u.explainBan(r.Ban)
 	case fsm.Silenced:
 		return ExplainMute(u.Lang, r.Ban, u.clusterTime())

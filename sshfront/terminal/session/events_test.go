@@ -45,7 +45,7 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 				r.cluster.Events.Wake()
 				synctest.Wait()
 			}
-			publish(turn.Event{Kind: turn.RoomParted, Why: turn.Barred, Identity: idOf("alice"), Place: "#old"})
+			publish(turn.Event{Kind: turn.RoomParted, Why: turn.WasBanned, Identity: idOf("alice"), Place: "#old"})
 			before := alice.out.Len()
 			for _, who := range []string{"alice", "carol"} {
 				for _, place := range []string{"#ops", "#old"} {

@@ -246,7 +246,7 @@ func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
 		l.promptForCode()
 	case l.user.Named():
 		l.screen.ShowRefusal(explanation)
-	case c == fsm.Barred, c == fsm.NotAllowed, c == fsm.Unregistered, c == fsm.NoGuests, (c == fsm.Full || c == fsm.TooMany) && !owns:
+	case c == fsm.Banned, c == fsm.NotAllowed, c == fsm.Unregistered, c == fsm.NoGuests, (c == fsm.Full || c == fsm.TooMany) && !owns:
 		l.denyAccess(explanation) // The cluster would refuse any other nickname too.
 	case c == fsm.Unwanted: // The nickname is blocked, so do not suggest a variant of it.
 		l.suggestedNick = ""

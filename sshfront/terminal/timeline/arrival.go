@@ -89,7 +89,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.notices = slash.InvitationsIn(l, st, who)
 		}
 		for _, n := range st.News(who) {
-			t.bannedRooms[n.Place] = n.Barred // Remember the ban, so that the user is notified when it is lifted.
+			t.bannedRooms[n.Place] = n.Banned // Remember the ban, so that the user is notified when it is lifted.
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
 		for _, sid := range texts.TerminalSessions(st, st.Lease().Name(t.user.Name().Key).Live) {

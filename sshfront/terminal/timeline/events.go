@@ -154,7 +154,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
 		t.Printed.setTopic(e.Text)
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
-		t.bannedRooms[e.Place] = e.Why == turn.Barred
+		t.bannedRooms[e.Place] = e.Why == turn.WasBanned
 	case e.Kind == turn.Unbanned && mine:
 		if !t.bannedRooms[e.Place] {
 			return // do not report the lifting of a ban that the user did not know about

@@ -146,7 +146,7 @@ func (s *Seat) handleEvent(e turn.Event) {
 		return
 	}
 	switch e.Why {
-	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
+	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.WasBanned, turn.Erased:
 		if e.Kind == turn.Detached {
 			s.ForceDetach(&fsm.Answer{Code: fsm.NoSession})
 		}
