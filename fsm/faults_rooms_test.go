@@ -18,7 +18,7 @@ func (r *faultyReplica) mutateSilently(f func(tn *turn.Turn)) {
 func admitBannedUsers(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if c, ok := p.Command.(Attach); ok {
-			if b, found := r.s.Barred("", ban.Out, c.Identity); found {
+			if b, found := r.s.ApplicableBan("", ban.Out, c.Identity); found {
 				r.mutateSilently(func(tn *turn.Turn) { r.s.bans.End(tn, b, turn.ByOperator, "", "") })
 			}
 		}
@@ -84,7 +84,7 @@ func ignoreMutes(r *faultyReplica, e Entry) Outcome {
 		if !ok || !exists {
 			continue
 		}
-		if b, found := r.s.Barred(c.Room, ban.Mute, row.Identity); found {
+		if b, found := r.s.ApplicableBan(c.Room, ban.Mute, row.Identity); found {
 			r.mutateSilently(func(tn *turn.Turn) { r.s.bans.End(tn, b, turn.ByOperator, "", "") })
 		}
 	}

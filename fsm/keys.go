@@ -131,7 +131,7 @@ func (t *tx) checkKeyAssignable(who id.Identity, key id.Fingerprint) (Answer, bo
 	if _, onTeam := t.TeamName(owner); onTeam && owner != who {
 		return refuse(OfTeam), false
 	}
-	if b, banned := t.Barred("", ban.Out, key.Own()); banned {
+	if b, banned := t.ApplicableBan("", ban.Out, key.Own()); banned {
 		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	return Answer{}, true

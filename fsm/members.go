@@ -329,7 +329,7 @@ func (c RemoveOperator) run(t *tx) Answer {
 		return refuse(NotThere)
 	}
 	at := t.members.DropOperator(t.Turn, who)
-	if _, banned := t.Barred("", ban.Out, who); banned {
+	if _, banned := t.ApplicableBan("", ban.Out, who); banned {
 		t.endBannedSessions(who, "")
 	}
 	for _, name := range slices.Clone(t.rooms.Of(who)) {

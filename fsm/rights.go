@@ -84,9 +84,9 @@ func (s *State) wasLastRoomOperator(name string, who id.Identity) bool {
 	return r.Awaits != "" && r.Awaits == who
 }
 
-// Barred returns the ban or mute that applies to a user in a room. A cluster-wide entry takes precedence over the
+// ApplicableBan returns the ban or mute that applies to a user in a room. A cluster-wide entry takes precedence over the
 // room's entry. If place is empty, only cluster-wide entries are checked. Cluster operators are exempt.
-func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, bool) {
+func (s *State) ApplicableBan(place string, kind ban.Kind, who id.Identity) (ban.Ban, bool) {
 	if s.isClusterOperator(who) {
 		return ban.Ban{}, false
 	}
@@ -101,7 +101,7 @@ func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, b
 // is muted in a place. An empty place means the whole cluster. The texts are never hidden from operators or from the
 // user themselves.
 func (s *State) HidesStatusTexts(place string, who, reader id.Identity) bool {
-	_, muted := s.Barred(place, ban.Mute, who)
+	_, muted := s.ApplicableBan(place, ban.Mute, who)
 	return muted && who != reader && !s.isClusterOperator(reader) && !s.IsRoomOperator(place, reader)
 }
 
@@ -113,7 +113,7 @@ func (s *State) Unregistered(who id.Identity) bool {
 
 // MayLogIn reports whether the bans, the allowlist and the "registered" setting admit a user with at least one key.
 func (s *State) MayLogIn(who id.Identity) bool {
-	_, banned := s.Barred("", ban.Out, who)
+	_, banned := s.ApplicableBan("", ban.Out, who)
 	return !banned && !s.Unlisted(who) && !s.Unregistered(who)
 }
 
@@ -144,7 +144,7 @@ func (s *State) isClusterOperator(who id.Identity) bool {
 
 // checkClusterAccess reports whether an identity may log in with the given key, and returns the refusal if not.
 func (t *tx) checkClusterAccess(who id.Identity, key id.Fingerprint) (Answer, bool) {
-	if b, found := t.Barred("", ban.Out, who); found {
+	if b, found := t.ApplicableBan("", ban.Out, who); found {
 		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	if t.UnlistedKey(key) {
@@ -159,7 +159,7 @@ func (t *tx) checkClusterAccess(who id.Identity, key id.Fingerprint) (Answer, bo
 // checkRoomAccess reports whether an identity may join a room, and returns the refusal if not. The room need not
 // exist yet.
 func (t *tx) checkRoomAccess(name string, who id.Identity) (Answer, bool) {
-	if b, found := t.Barred(name, ban.Out, who); found {
+	if b, found := t.ApplicableBan(name, ban.Out, who); found {
 		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}, false
 	}
 	if r, _ := t.rooms.Room(name); r.Private && !t.canJoinPrivateRoom(name, who) {
@@ -199,7 +199,7 @@ func (s *State) isPostingDenied(place string, who id.Identity, a *Answer) bool {
 // isMutedOrUnregistered reports whether a user is muted in a room or lacks the registration that the room requires.
 // If so, it stores the refusal in *a. If place is empty, it checks only for a cluster-wide mute.
 func (s *State) isMutedOrUnregistered(place string, who id.Identity, a *Answer) bool {
-	b, found := s.Barred(place, ban.Mute, who)
+	b, found := s.ApplicableBan(place, ban.Mute, who)
 	switch {
 	case found:
 		*a = Answer{Code: Silenced, Refusal: &Refusal{Ban: b}}
@@ -245,7 +245,7 @@ func (s *State) eligibleOperatorFilter(name string) func(id.Identity) bool {
 }
 
 func (s *State) isDisqualifiedByMute(name string, who id.Identity) bool {
-	_, muted := s.Barred(name, ban.Mute, who)
+	_, muted := s.ApplicableBan(name, ban.Mute, who)
 	return muted && s.meta.level >= 3
 }
 

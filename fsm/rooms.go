@@ -433,7 +433,7 @@ func (c Invite) run(t *tx) Answer {
 	if _, invited := t.rooms.Invitation(seat); invited || t.rooms.In(c.Room, c.Who) {
 		return refuse(Exists)
 	}
-	if b, banned := t.Barred(c.Room, ban.Out, c.Who); banned {
+	if b, banned := t.ApplicableBan(c.Room, ban.Out, c.Who); banned {
 		return Answer{Code: Banned, Refusal: &Refusal{Ban: b}}
 	}
 	if t.isDirectMessageDenied(row.Identity, c.Who, &a) {

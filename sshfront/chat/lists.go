@@ -141,7 +141,7 @@ func SuggestSecondOperator(st *fsm.State, name string, operator id.Identity) id.
 	}
 	heir, _ := st.Rooms().Longest(name, func(who id.Identity) bool {
 		_, isBot := st.Bots().Get(who)
-		_, muted := st.Barred(name, ban.Mute, who)
+		_, muted := st.ApplicableBan(name, ban.Mute, who)
 		return otherWithAccess(who) && !who.Guest() && !isBot && !muted
 	})
 	return heir

@@ -72,7 +72,7 @@ func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Chang
 func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	change := Change{Command: fsm.RoomUnban{Room: a.Place, What: kind, Who: who.ID}.By}
 	everywhere := false
-	a.View(func(st *fsm.State) { _, everywhere = st.Barred("", ban.Mute, who.ID) })
+	a.View(func(st *fsm.State) { _, everywhere = st.ApplicableBan("", ban.Mute, who.ID) })
 	switch {
 	case kind == ban.Out:
 		change.Note = a.fixedNoteFunc("%s is no longer banned from %s.", who.Name, a.Place)

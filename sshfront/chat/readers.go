@@ -72,7 +72,7 @@ func invitees(st *fsm.State, place string) []id.Identity {
 // Obstacles that users can remove themselves, such as limit.rooms or /registered, do not count.
 func readerStatus(st *fsm.State, place string, who id.Identity) string {
 	member := st.Rooms().In(place, who)
-	_, banned := st.Barred(place, ban.Out, who)
+	_, banned := st.ApplicableBan(place, ban.Out, who)
 	// a session continues after the rules for logins have become stricter
 	lockedOut := (st.Unlisted(who) || st.Unregistered(who)) && len(st.Lease().Of(who)) == 0
 	switch {

@@ -84,7 +84,7 @@ func isTakenByBot(c Call, cmd Command) bool {
 func explainUnavailableBotCommand(c Call, typed string) string {
 	name, _, _ := strings.Cut(typed, "@")
 	for _, o := range filterBotCommands(c, func(st *fsm.State, who id.Identity) bool {
-		_, muted := st.Barred(c.Place, ban.Mute, who)
+		_, muted := st.ApplicableBan(c.Place, ban.Mute, who)
 		return !muted && st.Muted(c.Place, who)
 	}) {
 		switch {

@@ -157,7 +157,7 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 		default:
 			text = l.Text("You were kicked from %s", n.Place)
 		}
-		switch b, holds := st.Barred(n.Place, ban.Out, who); {
+		switch b, holds := st.ApplicableBan(n.Place, ban.Out, who); {
 		case !n.Banned:
 		case !holds:
 			text = l.Text("%s, and can join it again", text)

@@ -213,7 +213,7 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 	if out, a := w.runAndApply("alice", "/ban lena"); a.Code != fsm.OK || out.Note() != "lena is banned from #crew without an end."+note {
 		t.Errorf("%+v, %v", out, a.Code)
 	}
-	if _, banned := w.State.Barred("#crew", ban.Out, lena); !banned {
+	if _, banned := w.State.ApplicableBan("#crew", ban.Out, lena); !banned {
 		t.Error("lena is not banned")
 	}
 	w.mustRunAndApply("alice", "/op "+key)
@@ -223,7 +223,7 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 		t.Error("the former lena is a member")
 	}
 	w.mustRunAndApply("alice", "/unban lena")
-	if _, banned := w.State.Barred("#crew", ban.Out, lena); banned {
+	if _, banned := w.State.ApplicableBan("#crew", ban.Out, lena); banned {
 		t.Error("lena is still banned")
 	}
 	w.mustRunAndApply("alice", "/unban "+key)

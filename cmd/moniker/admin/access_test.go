@@ -419,7 +419,7 @@ func (m *accessModel) keysThatCanLogIn(t *rapid.T) map[id.Fingerprint]id.Identit
 }
 
 func (m *accessModel) isBanned(who id.Identity) bool {
-	_, banned := m.State.Barred("", ban.Out, who)
+	_, banned := m.State.ApplicableBan("", ban.Out, who)
 	return banned
 }
 

@@ -148,7 +148,7 @@ func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string)
 		return []string{allowlistOffHint}
 	}
 	for _, a := range listed {
-		if _, banned := s.Barred("", ban.Out, a.Identity); banned {
+		if _, banned := s.ApplicableBan("", ban.Out, a.Identity); banned {
 			lines = append(lines, fmt.Sprintf("%s cannot log in, because its user is banned.", a.Key))
 		} else if s.Unregistered(a.Identity) {
 			lines = append(lines, fmt.Sprintf("%s cannot log in, because its user has no registered nickname.", a.Key))

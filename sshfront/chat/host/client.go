@@ -156,7 +156,7 @@ func (c *Client) checkAdmission(st *fsm.State) admissionResult {
 		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
 	v.usesAuthority = v.removed && !certifiedRevoked && pubkey.HasListedPair(st, who)
-	v.ban, v.banned = st.Barred("", ban.Out, who)
+	v.ban, v.banned = st.ApplicableBan("", ban.Out, who)
 	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
 		if a, ok := gate.AddressOf(c.addr); ok {
 			if network := c.host.networks.match(list, a); network != "" {

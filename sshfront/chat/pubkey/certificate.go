@@ -140,7 +140,7 @@ func keepOwned(st *fsm.State, pairs []Pair) (owned []Pair) {
 // judgeInnerKey reports whether a key is an admitted user's, and whether it was revoked or banned.
 func judgeInnerKey(st *fsm.State, key id.Fingerprint) (wins, refused bool) {
 	who, valid := st.Keys().Who(key)
-	if _, banned := st.Barred("", ban.Out, who); banned || IsRevoked(st, key) {
+	if _, banned := st.ApplicableBan("", ban.Out, who); banned || IsRevoked(st, key) {
 		return false, true
 	}
 	_, isUser := st.People().Get(who)

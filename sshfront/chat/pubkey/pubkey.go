@@ -169,7 +169,7 @@ func (k Key) In(st *fsm.State) id.Fingerprint {
 		_, row := st.Keys().Key(key)
 		return isUser || row
 	}
-	_, banned := st.Barred("", ban.Out, k.Print.Own())
+	_, banned := st.ApplicableBan("", ban.Out, k.Print.Own())
 	if known(k.Certificate) && !known(k.Print) && !banned && !st.UnlistedKey(k.Certificate) {
 		return k.Certificate
 	}

@@ -219,7 +219,7 @@ func (u User) RoomClosed(place string, left bool) string {
 func (u User) BannedFrom(place string) string {
 	var b ban.Ban
 	banned := false
-	u.View(func(st *fsm.State) { b, banned = st.Barred(place, ban.Out, u.Who) })
+	u.View(func(st *fsm.State) { b, banned = st.ApplicableBan(place, ban.Out, u.Who) })
 	if !banned {
 		return ""
 	}

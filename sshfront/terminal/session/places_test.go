@@ -167,7 +167,7 @@ func (e *testEnv) recordAccess(st *fsm.State) {
 		}
 		seat := t.session.base.user.Seat().(*fakecluster.Seat)
 		who, admitted := st.Keys().Who(t.key)
-		_, banned := st.Barred("", ban.Out, who)
+		_, banned := st.ApplicableBan("", ban.Out, who)
 		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.Who {
 			continue
 		}

@@ -115,7 +115,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			r.Private = r.Private && !a.saysPrivate
 			a.about = slash.DescribeRoom(l, st, r, t.screen.Kind.IsTerminal())
 		}
-		if b, muted := st.Barred(place, ban.Mute, who); muted {
+		if b, muted := st.ApplicableBan(place, ban.Mute, who); muted {
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
 		}
 	})

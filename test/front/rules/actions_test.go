@@ -94,7 +94,7 @@ func hasReaction(text string, want bool) func(*actionFixture, *fsm.State) bool {
 
 func hasRoomBan(name string, kind ban.Kind, want bool) func(*actionFixture, *fsm.State) bool {
 	return func(_ *actionFixture, st *fsm.State) bool {
-		_, is := st.Barred("#ops", kind, testkey.ID(name))
+		_, is := st.ApplicableBan("#ops", kind, testkey.ID(name))
 		return is == want
 	}
 }

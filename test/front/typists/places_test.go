@@ -639,7 +639,7 @@ func (pc *placeClient) forgetCurrentPlaceIfUncertain(behind bool) {
 
 // readablePlaces returns the places that a state lets alice read.
 func readablePlaces(st *fsm.State) []string {
-	if _, banned := st.Barred("", ban.Out, testkey.ID("alice")); banned {
+	if _, banned := st.ApplicableBan("", ban.Out, testkey.ID("alice")); banned {
 		return nil
 	}
 	return append(slices.Clone(st.Rooms().Of(testkey.ID("alice"))), resolvePlace(placeQuery))

@@ -66,7 +66,7 @@ func (p *planner) keyConflict(a account) *Doubt {
 	s := p.state
 	for _, k := range a.keys {
 		owner, foreign := a.otherOwner(s, k.Print)
-		_, banned := s.Barred("", ban.Out, k.Print.Own())
+		_, banned := s.ApplicableBan("", ban.Out, k.Print.Own())
 		switch {
 		case a.hasKey(s, k.Print):
 		case foreign:

@@ -199,7 +199,7 @@ func (a account) withoutRemovedKeys(s *fsm.State) (keys []pubkey.NamedKey, notic
 }
 
 func (p *planner) planNickChanges(a account) {
-	if _, banned := p.state.Barred("", ban.Out, a.identity); banned {
+	if _, banned := p.state.ApplicableBan("", ban.Out, a.identity); banned {
 		p.warnf("%s is in the file, but is banned and cannot log in.", a.name.Display)
 	}
 	if a.isInTeam(p.state) {

@@ -170,7 +170,7 @@ func (c testCluster) logins() map[rune]id.Identity {
 	all := map[rune]id.Identity{}
 	for _, letter := range testKeys {
 		who, valid := c.State.Keys().Who(testKey(letter))
-		if _, banned := c.State.Barred("", ban.Out, who); valid && !banned && !c.State.UnlistedKey(testKey(letter)) {
+		if _, banned := c.State.ApplicableBan("", ban.Out, who); valid && !banned && !c.State.UnlistedKey(testKey(letter)) {
 			all[letter] = who
 		}
 	}
