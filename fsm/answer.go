@@ -44,7 +44,7 @@ const (
 	NoGuests          // guests are not allowed
 	NoKey             // the feature requires an SSH key, so it is not available to guests
 	Banned            // the identity is banned from the room or the cluster (Refusal.Ban)
-	Silenced          // the identity is muted in the room or the cluster (Refusal.Ban)
+	Muted             // the identity is muted in the room or the cluster (Refusal.Ban)
 	TooSoon           // the room is in slow mode (Refusal.Wait)
 	Uninvited         // the room is private and the identity is not invited
 	NotOperator       // the identity is not an operator of the room
@@ -85,7 +85,7 @@ func (c Code) String() string {
 		KeyDenied: "the key was removed", NotByKey: "the key is another's", NoSuchCode: "no such code", LastKey: "the last key",
 		KeyTaken:  "the key is bound already",
 		NotAuthor: "another's words", TooOld: "too old", NoGuests: "no guests", NoKey: "a guest's",
-		Banned: "banned", Silenced: "muted", TooSoon: "too soon", Uninvited: "not invited", NotOperator: "does not run the room",
+		Banned: "banned", Muted: "muted", TooSoon: "too soon", Uninvited: "not invited", NotOperator: "does not run the room",
 		LastOperator: "the last who runs the room", IsOperator: "an operator", NotAllowed: "not on the list",
 		Alike: "looks like another", Outdated: "its release is too old", HeldBack: "a member's release is too old",
 		NeedsLevel: "needs a newer feature level",
@@ -105,7 +105,7 @@ type Refusal struct {
 	Conflict lease.Status // the conflicting nickname, if the code is Taken
 	Limit    int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
 	Why      string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Why holds the recipient's direct message preference ("private").
-	Ban      ban.Ban      // the ban or mute that applies, if the code is Barred or Silenced
+	Ban      ban.Ban      // the ban or mute that applies, if the code is Barred or Muted
 	Wait     id.Duration  // the minimum time to wait, if the code is TooSoon
 	Room     string       // the room with a look-alike name, if the code is Alike and the user can see that room
 	// Setting names the limit that was reached. Only refuseTooManySessions sets it, to setting.LimitSessions.

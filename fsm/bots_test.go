@@ -48,7 +48,7 @@ func TestSlashCommandIsDeliveredToBotThatOffersIt(t *testing.T) {
 	st.wantRefused(inc, CallBot{a, token + 1, room.Lobby, bob, "remind", ""}, Fenced)
 	st.wantRefused(inc, CallBot{a, token, room.Lobby, bob, "remind", strings.Repeat("x", int(st.s.Settings().Get(setting.LimitText))+1)}, TooLong)
 	st.mustApply(inc, Ban{ban.Mute, string(alice), 0, "", ""})
-	st.wantRefused(inc, CallBot{a, token, room.Lobby, bob, "remind", ""}, Silenced)
+	st.wantRefused(inc, CallBot{a, token, room.Lobby, bob, "remind", ""}, Muted)
 }
 
 func TestKickedBotCannotBeCalledFromRoom(t *testing.T) {

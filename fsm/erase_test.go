@@ -196,7 +196,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	if rows := fmt.Sprint(allArchiveRows(st.archive)); bytes.Contains([]byte(rows), []byte("zoe")) {
 		t.Errorf("the archive has %s", rows)
 	}
-	al.wantRefused(Post{Room: "#r", Text: "her mute stays"}, Silenced)
+	al.wantRefused(Post{Room: "#r", Text: "her mute stays"}, Muted)
 	zoe.wantRefused(Post{Room: room.Lobby, Text: "late"}, NoSession)
 	st.wantNick("zoe", lease.Free, "")
 	again := st.logIn("zoe", ForUser)
@@ -215,7 +215,7 @@ func TestAllKeysOfUserStayMutedAfterSelfErasure(t *testing.T) {
 	st.mustApply(upgradedIncA, Ban{What: ban.Mute, Subject: string(bob)})
 	v.mustApply(ForgetSelf{})
 	st.wantRefused(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 900), Identity: "SHA256:phone", Nick: nick("new")}, NotByKey)
-	st.logIn("bob", ForUser).wantRefused(Post{Room: room.Lobby, Text: "x"}, Silenced)
+	st.logIn("bob", ForUser).wantRefused(Post{Room: room.Lobby, Text: "x"}, Muted)
 }
 
 func TestInvalidErasuresAreRefused(t *testing.T) {

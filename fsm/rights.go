@@ -202,7 +202,7 @@ func (s *State) isMutedOrUnregistered(place string, who id.Identity, a *Answer) 
 	b, found := s.ApplicableBan(place, ban.Mute, who)
 	switch {
 	case found:
-		*a = Answer{Code: Silenced, Refusal: &Refusal{Ban: b}}
+		*a = Answer{Code: Muted, Refusal: &Refusal{Ban: b}}
 	case s.isExcludedAsUnregistered(place, who):
 		*a = refuse(Unregistered)
 	default:

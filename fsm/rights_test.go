@@ -148,7 +148,7 @@ func TestRoomIsNotLeftWithOnlyMutedOperator(t *testing.T) {
 	posted := ivo.mustApply(Post{Room: chess, Text: "e4"}).Event
 	hana.mustApply(RoomOperator{Room: chess, Who: troll.who, On: true})
 	hana.muteInChessRoom(troll, 0)
-	troll.wantRefused(Amend{Place: chess, Of: posted}, Silenced)
+	troll.wantRefused(Amend{Place: chess, Of: posted}, Muted)
 	hana.wantRefused(RoomOperator{Room: chess, Who: hana.who}, LastOperator)
 	hana.mustApply(Part{Room: chess})
 	st.wantStoredRoomOperators(ivo.who)

@@ -288,7 +288,7 @@ func TestBanEndsWhenItExpires(t *testing.T) {
 	c.mustApply(incA, c.joinCommand(bob, "#r"))
 	c.mustApply(incA, by(ban.Mute, 0))
 	c.mustApply(incA, by(ban.Mute, id.Hour)) // replaces the first mute
-	c.wantRefused(incA, c.postCommand(bob, "#r"), Silenced)
+	c.wantRefused(incA, c.postCommand(bob, "#r"), Muted)
 	c.mustApply(incA, c.postCommand(bob, "#lobby"))
 	c.mustApply(incA, RoomUnban{c.session[alice], c.token[alice], "#r", ban.Mute, bob})
 	c.wantRefused(incA, RoomUnban{c.session[alice], c.token[alice], "#r", ban.Mute, bob}, NotThere)
@@ -388,12 +388,12 @@ func TestBanEndsSessionsAndBlocksLogin(t *testing.T) {
 	c.mustApply(incA, Unban{ban.Out, string(bob), alice})
 	c.attach(sessionID(incA, 9), bob, nick("bob"))
 	c.mustApply(incA, Ban{ban.Mute, string(clara), 0, "", ""})
-	c.wantRefused(incA, c.postCommand(clara, "#r"), Silenced)
-	c.wantRefused(incA, Post{Session: c.session[clara], Token: c.token[clara], To: "bob", Text: "x"}, Silenced)
+	c.wantRefused(incA, c.postCommand(clara, "#r"), Muted)
+	c.wantRefused(incA, Post{Session: c.session[clara], Token: c.token[clara], To: "bob", Text: "x"}, Muted)
 	c.mustApply(incA, AddOperator{clara, "", ""}) // mutes do not apply to operators
 	c.mustApply(incA, c.postCommand(clara, "#r"))
 	c.mustApply(incA, RemoveOperator{clara})
-	c.wantRefused(incA, c.postCommand(clara, "#r"), Silenced)
+	c.wantRefused(incA, c.postCommand(clara, "#r"), Muted)
 }
 
 func TestBanTakesEffectWhenBannedUserLosesOperatorRights(t *testing.T) {
@@ -482,19 +482,19 @@ func TestMutedUserCanDeleteButNotEditOrReact(t *testing.T) {
 	react := func(on bool) React { return React{c.session[bob], c.token[bob], "#r", posted, "+1", on} }
 	c.mustApply(incA, react(true))
 	c.mustApply(incA, RoomBan{c.session[alice], c.token[alice], "#r", ban.Mute, bob, 0, "spam"})
-	c.wantRefused(incA, amend("#r", posted, "more"), Silenced)
-	c.wantRefused(incA, React{c.session[bob], c.token[bob], "#r", posted, "-1", true}, Silenced)
+	c.wantRefused(incA, amend("#r", posted, "more"), Muted)
+	c.wantRefused(incA, React{c.session[bob], c.token[bob], "#r", posted, "-1", true}, Muted)
 	c.mustApply(incA, react(false))
 	conversation := room.Conversation(alice, bob)
 	c.mustApply(incA, amend(conversation, direct, "in private he is free to"))
 	c.mustApply(incA, Ban{ban.Mute, string(bob), 0, "", ""})
-	c.wantRefused(incA, amend(conversation, direct, "no more"), Silenced)
+	c.wantRefused(incA, amend(conversation, direct, "no more"), Muted)
 	c.mustApply(incA, amend(conversation, direct, ""))
 	c.mustApply(incA, amend("#r", posted, ""))
 	c.mustApply(incA, joinCommand(c.session[bob], c.token[bob], "#mine")) // a muted user cannot set a topic, ban or invite even in their own room
-	c.wantRefused(incA, SetTopic{c.session[bob], c.token[bob], "#mine", "hear me"}, Silenced)
-	c.wantRefused(incA, RoomBan{c.session[bob], c.token[bob], "#mine", ban.Mute, clara, 0, "hear me"}, Silenced)
-	c.wantRefused(incA, Invite{c.session[bob], c.token[bob], "#mine", clara}, Silenced)
+	c.wantRefused(incA, SetTopic{c.session[bob], c.token[bob], "#mine", "hear me"}, Muted)
+	c.wantRefused(incA, RoomBan{c.session[bob], c.token[bob], "#mine", ban.Mute, clara, 0, "hear me"}, Muted)
+	c.wantRefused(incA, Invite{c.session[bob], c.token[bob], "#mine", clara}, Muted)
 }
 
 func TestRoomOperatorCanDeleteMessages(t *testing.T) {
@@ -552,7 +552,7 @@ func TestGuestMutesAreRemovedWhenGuestLeaves(t *testing.T) {
 	c.wantRefused(incA, Ban{ban.Mute, string(id.Guest("none")), 0, "", ""}, NotThere)
 	c.wantRefused(incA, Allow{guest, "", ""}, NoKey)
 	c.mustApply(incA, Ban{ban.Mute, string(guest), 0, "", ""})
-	c.wantRefused(incA, Post{Session: at, Token: token, Room: "#lobby", Text: "x"}, Silenced)
+	c.wantRefused(incA, Post{Session: at, Token: token, Room: "#lobby", Text: "x"}, Muted)
 	c.reloadFromSnapshot()
 	c.mustApply(incA, Detach{Session: at})
 	if all := append(c.s.Bans().In(""), c.s.Bans().In("#r")...); len(all) > 0 {

@@ -176,7 +176,7 @@ var errorNames = map[fsm.Code]string{
 	fsm.NotThere:     "no such message",
 	fsm.NotTheirs:    "other owner",
 	fsm.Banned:       "banned",
-	fsm.Silenced:     "muted",
+	fsm.Muted:        "muted",
 	fsm.TooSoon:      "slow mode",
 	fsm.Uninvited:    "private room",
 	fsm.NotAllowed:   codeNotAllowed,

@@ -86,7 +86,7 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 	f.restartNode1()
 	expectExactOutput(t, f.run(80, "mute add alice --for 10m"), 0, "alice (SHA256:JKd708Me) is muted for 10 min.\n", "")
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
-	if a := f.apply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Silenced {
+	if a := f.apply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Muted {
 		t.Errorf("she speaks: %v", a.Code)
 	}
 	if n := len(f.State.Lease().Of(alice)); n != 1 {

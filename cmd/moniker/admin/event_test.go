@@ -59,7 +59,7 @@ func TestEveryRejectionCodeHasErrorMessage(t *testing.T) {
 	// codes, or the command formats its own error.
 	general := []fsm.Code{
 		fsm.Stale, fsm.Superseded, fsm.Denied, fsm.NoSession, fsm.Fenced, fsm.NotInRoom, fsm.InUse, fsm.NotTheirs, fsm.NotByKey,
-		fsm.NoSuchCode, fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.NoGuests, fsm.Banned, fsm.Silenced, fsm.TooSoon,
+		fsm.NoSuchCode, fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.NoGuests, fsm.Banned, fsm.Muted, fsm.TooSoon,
 		fsm.Uninvited, fsm.NotOperator, fsm.LastOperator, fsm.NotAllowed, fsm.Alike, fsm.Outdated, fsm.HeldBack, fsm.Unwanted,
 		fsm.Unregistered, fsm.ReadOnly, fsm.Unwelcome, fsm.NoForget,
 	}

@@ -32,7 +32,7 @@ func (u User) refusalText(a fsm.Answer) string {
 	switch limit := FormatCount(int(r.Limit)); a.Code {
 	case fsm.Banned:
 		return u.explainBan(r.Ban)
-	case fsm.Silenced:
+	case fsm.Muted:
 		return ExplainMute(u.Lang, r.Ban, u.clusterTime())
 	case fsm.TooSoon:
 		if r.Why != "" {

@@ -355,7 +355,7 @@ func (r *lineRunner) showSuccessNote(p proposal) {
 
 // isWriteDenied reports whether a refusal means that the user may not write in the place now.
 func isWriteDenied(c fsm.Code) bool {
-	return c == fsm.Silenced || c == fsm.TooSoon || c == fsm.Unregistered || c == fsm.ReadOnly || c == fsm.Unwelcome
+	return c == fsm.Muted || c == fsm.TooSoon || c == fsm.Unregistered || c == fsm.ReadOnly || c == fsm.Unwelcome
 }
 
 func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
