@@ -155,7 +155,7 @@ func (c CallBot) run(t *tx) Answer {
 		return refuse(NotInRoom)
 	}
 	b, _ := t.bots.Get(c.Bot)
-	if _, offered := b.Offers(c.Name); !offered || !t.lease.Present(c.Bot) || (t.meta.level >= 3 && t.Muted(c.Place, c.Bot)) {
+	if _, offered := b.Offers(c.Name); !offered || !t.lease.Present(c.Bot) || (t.meta.level >= 3 && t.CannotPost(c.Place, c.Bot)) {
 		return refuse(NotThere)
 	}
 	if t.isPostingDenied(c.Place, s.Identity, &a) {

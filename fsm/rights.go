@@ -171,10 +171,10 @@ func (t *tx) checkRoomAccess(name string, who id.Identity) (Answer, bool) {
 	return Answer{}, true
 }
 
-// Muted reports whether a user is prevented from posting in a room or direct conversation. This is the case if the
+// CannotPost reports whether a user is prevented from posting in a room or direct conversation. This is the case if the
 // user is muted or lacks a required registration, if the room is read-only, or if the recipient does not accept their
 // direct messages.
-func (s *State) Muted(place string, who id.Identity) bool {
+func (s *State) CannotPost(place string, who id.Identity) bool {
 	return s.isPostingDenied(place, who, new(Answer))
 }
 

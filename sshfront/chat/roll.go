@@ -107,7 +107,7 @@ func (a Actor) checkMayAskForRoll() error {
 	muted := false
 	a.View(func(st *fsm.State) {
 		may = st.MayCall(a.Place, a.Who)
-		muted = st.Muted(a.Place, a.Who)
+		muted = st.CannotPost(a.Place, a.Who)
 	})
 	switch {
 	case muted, may.Code != fsm.OK && may.Code != fsm.TooSoon:

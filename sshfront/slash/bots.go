@@ -28,7 +28,7 @@ type botCommand struct {
 // offer the same name, the bot that has offered it longest comes first, so that another bot cannot hijack the
 // command. Muted and ignored bots are excluded.
 func listBotCommands(c Call) []botCommand {
-	return filterBotCommands(c, func(st *fsm.State, who id.Identity) bool { return !st.Muted(c.Place, who) })
+	return filterBotCommands(c, func(st *fsm.State, who id.Identity) bool { return !st.CannotPost(c.Place, who) })
 }
 
 // filterBotCommands returns the sorted commands of the bots in the current place for which include returns true. It
@@ -85,7 +85,7 @@ func explainUnavailableBotCommand(c Call, typed string) string {
 	name, _, _ := strings.Cut(typed, "@")
 	for _, o := range filterBotCommands(c, func(st *fsm.State, who id.Identity) bool {
 		_, muted := st.ApplicableBan(c.Place, ban.Mute, who)
-		return !muted && st.Muted(c.Place, who)
+		return !muted && st.CannotPost(c.Place, who)
 	}) {
 		switch {
 		case !strings.EqualFold(o.Name, name):

@@ -25,7 +25,7 @@ func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *
 		rooms := []string{e.Place}
 		if e.Place == "" {
 			rooms = st.Rooms().Of(e.Identity)
-			if !st.Muted("", e.Identity) {
+			if !st.CannotPost("", e.Identity) {
 				to = append(to, subscriberGroup{groupScreen, string(e.Identity)})
 			}
 		}
@@ -41,7 +41,7 @@ func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *
 // ShouldAnnounce reports whether a user's joins, leaves and renames are announced in a room.
 func ShouldAnnounce(st *fsm.State, room string, who id.Identity) bool {
 	_, sessions := st.Lease().Counts() // the number of sessions caps the room's size, which also counts members who have logged out
-	return min(st.Rooms().Size(room), sessions) <= maxAnnouncedRoomSize && !st.Muted(room, who)
+	return min(st.Rooms().Size(room), sessions) <= maxAnnouncedRoomSize && !st.CannotPost(room, who)
 }
 
 // isVisiblePresenceChange reports whether other users see e as a join, leave or rename. Logins and logouts are
