@@ -71,7 +71,7 @@ func TestTablesFitInMemory(t *testing.T) {
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 
-		table.Secrets:         500 + member.MaxBarred*2*member.MaxName,
+		table.Secrets:         500 + member.MaxBlockedNames*2*member.MaxName,
 		table.Meta:            maxRecentHashes * 100,
 		table.Erased:          0, // a single integer
 		table.Settings:        len(setting.Definitions()) * 500,

@@ -170,7 +170,7 @@ func (a AddMember) run(t *tx) Answer {
 	if limit := t.setting.Get(setting.LimitMembers); int64(t.members.Len()) >= limit {
 		return refuseTooMany(limit)
 	}
-	t.members.SetBarred(t.Turn, a.Name, false)
+	t.members.SetBlocked(t.Turn, a.Name, false)
 	k.Used = a.Node
 	t.members.PutToken(t.Turn, k, turn.TokenSpent)
 	return okWithEvent(t.members.PutMember(t.Turn, member.Member{
@@ -230,7 +230,7 @@ func (c RemoveMember) run(t *tx) Answer {
 	case m.Role == member.Voter && t.members.Voters() == 1:
 		return refuse(LastVoter)
 	}
-	t.members.SetBarred(t.Turn, m.Name, true)
+	t.members.SetBlocked(t.Turn, m.Name, true)
 	return okWithEvent(t.removeMember(m))
 }
 

@@ -43,7 +43,7 @@ func (c SetSecret) run(t *tx) Answer {
 	at := t.members.SetSecret(t.Turn, c.Fingerprint, c.By)
 	for _, m := range t.members.Members() {
 		if _, present := t.members.Named(m.Name); !had && !present { // the node was removed before the cluster had a secret
-			t.members.SetBarred(t.Turn, m.Name, true)
+			t.members.SetBlocked(t.Turn, m.Name, true)
 		}
 	}
 	return okWithEvent(at)
@@ -62,7 +62,7 @@ func (c PermitNode) serializeFields(x *wire.Coder) Command {
 }
 
 func (c PermitNode) run(t *tx) Answer {
-	if !t.members.SetBarred(t.Turn, c.Name, false) {
+	if !t.members.SetBlocked(t.Turn, c.Name, false) {
 		return refuse(NotThere)
 	}
 	return Answer{Code: OK}
@@ -122,7 +122,7 @@ func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 	}
 	forget, _ := s.members.Member(c.Forget)
 	switch limit := s.setting.Get(setting.LimitMembers); {
-	case slices.Contains(secret.Barred, c.Name):
+	case slices.Contains(secret.BlockedNames, c.Name):
 		return refuse(Unwanted), other
 	case s.lease.Live(other.Incarnation):
 		return refuse(InUse), other

@@ -113,12 +113,12 @@ func TestNodeReplacementsDoNotExhaustMemberLimit(t *testing.T) {
 func TestBlockedNodeNameListIsBounded(t *testing.T) {
 	st := newSharedSecretHarness(t)
 	st.mustApply(upgradedIncA, SetSetting{Name: setting.LimitMembers, Value: 1000})
-	for i := range member.MaxBarred + 1 {
+	for i := range member.MaxBlockedNames + 1 {
 		name := fmt.Sprint("x", i)
 		st.applyEntry(st.nextProposal(upgradedIncA, newAdmitMemberCommand(id.Node(name), name, name)), st.nextProposal(upgradedIncA, RemoveMember{id.Node(name)}))
 	}
-	if s, _ := st.s.Members().Secret(); len(s.Barred) != member.MaxBarred || slices.Contains(s.Barred, "x0") {
-		t.Errorf("%d names, the first is %s", len(s.Barred), s.Barred[0])
+	if s, _ := st.s.Members().Secret(); len(s.BlockedNames) != member.MaxBlockedNames || slices.Contains(s.BlockedNames, "x0") {
+		t.Errorf("%d names, the first is %s", len(s.BlockedNames), s.BlockedNames[0])
 	}
 }
 
@@ -133,7 +133,7 @@ func TestNewEpochAcceptsNewSecretButPreservesRevocations(t *testing.T) {
 			t.Fatal(err)
 		}
 		s, _ := st.s.Members().Secret()
-		if s.Inherited == revoked || !slices.Equal(s.Barred, []string{"n2"}) {
+		if s.Inherited == revoked || !slices.Equal(s.BlockedNames, []string{"n2"}) {
 			t.Errorf("the secret is %+v", s)
 		}
 		for i, want := range map[bool][]Code{false: {OK, Exists}, true: {Exists, Exists}}[revoked] {

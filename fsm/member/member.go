@@ -181,7 +181,7 @@ func (t *Table) Replace(tn *turn.Turn, m Member) {
 		t.DropToken(tn, k, false)
 	}
 	t.inheritSecret(tn)
-	t.SetBarred(tn, m.Name, false)
+	t.SetBlocked(tn, m.Name, false)
 	t.PutMember(tn, m, turn.MemberAdded)
 }
 

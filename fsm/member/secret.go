@@ -11,8 +11,8 @@ import (
 
 // Bounds of a Secret.
 const (
-	MaxFingerprint = 64
-	MaxBarred      = 256 // the maximum number of blocked node names; the oldest is evicted first
+	MaxFingerprint  = 64
+	MaxBlockedNames = 256 // the maximum number of blocked node names; the oldest is evicted first
 )
 
 // SecretKey is the value of turn.Event.Key in events about the shared secret. These events use the same kinds as join
@@ -22,11 +22,11 @@ const SecretKey = "secret"
 // Secret describes the shared secret that new nodes use to join the cluster. It requires feature level 3. Only the
 // secret's fingerprint is stored, so a copy of the state does not let its holder join.
 type Secret struct {
-	Fingerprint string // empty if the secret was revoked
-	By          id.Identity
-	Wall        id.Wall
-	Inherited   bool     // the secret comes from the previous epoch, and is replaced by the first secret that a node registers
-	Barred      []string // names of nodes removed by operators, oldest first; they cannot join with the secret
+	Fingerprint  string // empty if the secret was revoked
+	By           id.Identity
+	Wall         id.Wall
+	Inherited    bool     // the secret comes from the previous epoch, and is replaced by the first secret that a node registers
+	BlockedNames []string // names of nodes removed by operators, oldest first; they cannot join with the secret
 }
 
 // Key returns SecretKey, because there is one row at most.
@@ -38,11 +38,11 @@ func (s *Secret) Code(x *wire.Coder) {
 	wire.String(x, &s.By, maxID)
 	wire.Int(x, &s.Wall)
 	x.Bool(&s.Inherited)
-	wire.List(x, &s.Barred, MaxBarred, func(x *wire.Coder, name *string) { wire.String(x, name, MaxName) })
+	wire.List(x, &s.BlockedNames, MaxBlockedNames, func(x *wire.Coder, name *string) { wire.String(x, name, MaxName) })
 }
 
 // Secret returns the record of the shared secret, or false if this cluster has never had one. The caller must not
-// modify the Barred slice.
+// modify the BlockedNames slice.
 func (t *Table) Secret() (s Secret, ok bool) { return t.secret.Get(SecretKey) }
 
 // SetSecret replaces the secret's fingerprint and emits an event. An empty fingerprint revokes the secret.
@@ -60,16 +60,16 @@ func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.
 	return tn.Emit(turn.Event{Kind: kind, Key: SecretKey, Identity: by})
 }
 
-// SetBarred adds a node name to Secret.Barred or removes it, and reports whether the list changed. It does nothing in
+// SetBlocked adds a node name to Secret.BlockedNames or removes it, and reports whether the list changed. It does nothing in
 // a cluster that has never had a secret.
-func (t *Table) SetBarred(tn *turn.Turn, name string, barred bool) bool {
+func (t *Table) SetBlocked(tn *turn.Turn, name string, barred bool) bool {
 	s, ok := t.Secret()
-	if !ok || slices.Contains(s.Barred, name) == barred {
+	if !ok || slices.Contains(s.BlockedNames, name) == barred {
 		return false
 	}
-	s.Barred = slices.DeleteFunc(slices.Clone(s.Barred), func(other string) bool { return other == name })
+	s.BlockedNames = slices.DeleteFunc(slices.Clone(s.BlockedNames), func(other string) bool { return other == name })
 	if barred {
-		s.Barred = append(s.Barred[max(0, len(s.Barred)+1-MaxBarred):], name)
+		s.BlockedNames = append(s.BlockedNames[max(0, len(s.BlockedNames)+1-MaxBlockedNames):], name)
 	}
 	t.putSecret(tn, s)
 	return true

@@ -173,7 +173,7 @@ func (c *call) runSecretShow(cmd *cobra.Command, _ []string) error {
 			j.State = "registered"
 			j.Fingerprint = nullString(secret.Fingerprint)
 			j.Since = new(timestamp(secret.Wall))
-			j.BannedNodes = append(j.BannedNodes, secret.Barred...)
+			j.BannedNodes = append(j.BannedNodes, secret.BlockedNames...)
 			if secret.Fingerprint == "" {
 				j.State = "revoked"
 			}
