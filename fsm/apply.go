@@ -143,7 +143,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 		case turn.NodeDown:
 			t.streams.Close(t.Turn, e.Session.Incarnation)
 		case turn.Detached:
-			if e.Why != turn.ForCommand && !e.Command {
+			if e.Cause != turn.ForCommand && !e.Command {
 				t.people.Left(t.Turn, e.Identity)
 				t.rooms.KeepHeres(t.Turn, e.Identity, e.Began)
 			}
@@ -161,7 +161,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 			t.people.NamesChanged(e.Identity)
 			m, _ := t.members.Member(e.Node)
 			t.ownerLog.Add(t.Turn, e.Key, ownerlog.Entry{
-				ID: e.ID, Kind: e.Kind, Why: e.Why, At: e.At, Wall: e.Wall, Token: e.Token,
+				ID: e.ID, Kind: e.Kind, Cause: e.Cause, At: e.At, Wall: e.Wall, Token: e.Token,
 				Identity: e.Identity, Session: e.Session, Node: m.Name, By: e.By, Nick: e.Nick,
 			}, t.ownerLogLimits())
 		}

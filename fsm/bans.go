@@ -61,10 +61,10 @@ func (c RoomKick) run(t *tx) Answer {
 }
 
 // removeFromRoom removes a user from a room on behalf of the given actor.
-func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Why, by room.Actor, reason string) id.Event {
+func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Cause, by room.Actor, reason string) id.Event {
 	nick := t.lastNick(who)
 	at := t.leaveRoom(room.Departure{
-		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Why: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
+		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Cause: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
 	t.queueOfflineNotice(who, people.PutOut{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})

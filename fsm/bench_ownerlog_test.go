@@ -65,7 +65,7 @@ func BenchmarkOwnerLogAdd(b *testing.B) {
 			add := func() {
 				tn.Journal.Reset()
 				t.Add(&tn, fmt.Sprintf("somebody%06d", n%(all*3/4)), ownerlog.Entry{
-					ID: id.Event{Index: id.Index(n + 1), Sub: 1}, Kind: turn.Granted, Why: turn.WasFree, Token: id.Token(n),
+					ID: id.Event{Index: id.Index(n + 1), Sub: 1}, Kind: turn.Granted, Cause: turn.WasFree, Token: id.Token(n),
 					Identity: "SHA256:0123456789012345678901234567890123456789012", Node: "n1", Nick: "Somebody",
 				}, boundedlog.Limits{PerKey: 50, All: all})
 				n++

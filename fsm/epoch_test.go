@@ -172,7 +172,7 @@ func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.beginEpoch(0xC300000000000003)
 	log := st.s.OwnerLog().Of("alice")
-	if len(log) < 2 || log[len(log)-1].Kind != turn.Graced || log[len(log)-1].Why != turn.NodeRemoved || log[len(log)-2].Node != "n1" {
+	if len(log) < 2 || log[len(log)-1].Kind != turn.Graced || log[len(log)-1].Cause != turn.NodeRemoved || log[len(log)-2].Node != "n1" {
 		t.Errorf("the ownership log ends with %+v", log)
 	}
 }

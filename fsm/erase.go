@@ -187,7 +187,7 @@ func (c ForgetPerson) run(t *tx) Answer {
 	if a.Code != OK {
 		return a
 	}
-	return okWithEvent(t.eraseUser(identities, turn.Event{Why: turn.ByOperator, By: c.By}))
+	return okWithEvent(t.eraseUser(identities, turn.Event{Cause: turn.ByOperator, By: c.By}))
 }
 
 // forgetRulesLevel is the first feature level at which ForgetSelf obeys the "forget" setting and is recorded in the

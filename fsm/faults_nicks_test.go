@@ -9,7 +9,7 @@ import (
 )
 
 // freeNick frees a nickname after an entry has been applied, and adds the resulting events to the entry's outcome.
-func (r *faultyReplica) freeNick(out Outcome, key string, reason turn.Why) Outcome {
+func (r *faultyReplica) freeNick(out Outcome, key string, reason turn.Cause) Outcome {
 	before := len(r.s.turn.Events)
 	r.s.lease.Expel(&r.s.turn, key, reason, "")
 	t := &tx{State: r.s, Turn: &r.s.turn}
@@ -22,7 +22,7 @@ func (r *faultyReplica) freeNick(out Outcome, key string, reason turn.Why) Outco
 func freeNickAfterRename(r *faultyReplica, e Entry) Outcome {
 	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
-		if n := r.s.lease.Name(ev.Key); ev.Kind == turn.Graced && ev.Why == turn.Nick && n.State == lease.Grace && !n.Registered {
+		if n := r.s.lease.Name(ev.Key); ev.Kind == turn.Graced && ev.Cause == turn.Nick && n.State == lease.Grace && !n.Registered {
 			out = r.freeNick(out, ev.Key, turn.Nick)
 		}
 	}
@@ -34,7 +34,7 @@ func endGracePeriodsAtClaim(r *faultyReplica, e Entry) Outcome {
 	out := r.applyCorrectly(e)
 	t := &tx{State: r.s}
 	for _, ev := range out.Events {
-		if all := t.nicksInGracePeriod(ev.Identity); ev.Kind == turn.Renamed && ev.Why == turn.Nick && len(all) > 0 {
+		if all := t.nicksInGracePeriod(ev.Identity); ev.Kind == turn.Renamed && ev.Cause == turn.Nick && len(all) > 0 {
 			out = r.freeNick(out, all[0].Key, turn.GraceOver)
 		}
 	}

@@ -365,7 +365,7 @@ func reviveEndedIncarnations(r *faultyReplica, e Entry) Outcome {
 				r.s.streams.Open(&turn.Turn{}, i.ID)
 				r.rewriteNodeLeases(func(row lease.Incarnation) lease.Incarnation {
 					if row.ID == i.ID {
-						row.Ended, row.EndedAt, row.Grace, row.Why = false, 0, 0, 0
+						row.Ended, row.EndedAt, row.Grace, row.Cause = false, 0, 0, 0
 					}
 					return row
 				})

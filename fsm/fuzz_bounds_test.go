@@ -66,7 +66,7 @@ func FuzzRestoredOwnerLogBehavesTheSame(f *testing.F) {
 		kept, other := ownerlog.New(), ownerlog.New()
 		for i, b := range script {
 			en := ownerlog.Entry{
-				ID: id.Event{Index: id.Index(i + 1), Sub: uint32(b)}, Kind: turn.Kind(b), Why: turn.Why(b >> 4), At: id.Time(i) << (b % 40),
+				ID: id.Event{Index: id.Index(i + 1), Sub: uint32(b)}, Kind: turn.Kind(b), Cause: turn.Cause(b >> 4), At: id.Time(i) << (b % 40),
 				Wall: -id.Wall(b), Token: id.Token(b) << 40, Identity: id.Identity(script[:i%90]), Session: id.Session{Incarnation: id.Incarnation(b), Number: uint64(i)},
 				Node: string(script[:i%60]), By: "x", Nick: string(rune(b)),
 			}

@@ -55,7 +55,7 @@ func TestSessionLimitEvictsLeastActiveSession(t *testing.T) {
 	wantEvicted := func(want, next id.Session) {
 		t.Helper()
 		st.attach(next, alice, nick("alice"))
-		if e := st.last.Events[0]; e.Kind != turn.Detached || e.Why != turn.Evicted || e.Session != want {
+		if e := st.last.Events[0]; e.Kind != turn.Detached || e.Cause != turn.Evicted || e.Session != want {
 			t.Fatalf("%+v gave way, want %v", e, want)
 		}
 		st.wantNick("alice", lease.Held, alice)
@@ -90,7 +90,7 @@ func TestSessionOnUnresponsiveNodeIsEvictedFirst(t *testing.T) {
 	st.advanceTime(id.Second)
 	st.renew(incA)
 	st.attach(sessionID(incA, 2), alice, nick("alice"))
-	if e := st.last.Events[0]; e.Why != turn.Evicted || e.Session != sessionID(incB, 1) {
+	if e := st.last.Events[0]; e.Cause != turn.Evicted || e.Session != sessionID(incB, 1) {
 		t.Fatalf("%+v gave way", e)
 	}
 }

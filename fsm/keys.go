@@ -289,7 +289,7 @@ func (c AssignKey) run(t *tx) Answer {
 		}
 		t.dropIdentity(own)
 	}
-	at := t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3})
+	at := t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Cause: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3})
 	t.addNewKeyToAllowlist(c.Who, c.Key, c.By)
 	return okWithEvent(at)
 }
@@ -312,5 +312,5 @@ func (c RevokeKey) serializeFields(x *wire.Coder) Command {
 }
 
 func (c RevokeKey) run(t *tx) Answer {
-	return t.revokeKey(c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By})
+	return t.revokeKey(c.Who, c.Key, keyring.Change{Cause: turn.ByOperator, By: c.By})
 }

@@ -64,7 +64,7 @@ func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
 	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{1}})
 	st.mustApply(incB, AddKey{phone, keyring.Proof{1}})
 	st.wantEvents(turn.Detached, turn.Freed, turn.RoomParted, turn.RoomParted, turn.KeyAdded)
-	if e := st.last.Events[0]; e.Why != turn.KeyMoved || e.Session != phoneSession {
+	if e := st.last.Events[0]; e.Cause != turn.KeyMoved || e.Session != phoneSession {
 		t.Fatalf("told %+v", e)
 	}
 	for _, e := range st.last.Events[2:4] {
@@ -112,7 +112,7 @@ func TestRemovingKeyEndsItsSessionsAndBlocksItsLogins(t *testing.T) {
 	st.wantRefused(incB, RemoveKey{aliceSession, token, phone}, NoSession)
 	st.mustApply(incA, RemoveKey{aliceSession, token, phone})
 	st.wantEvents(turn.KeyRemoved, turn.Detached, turn.Detached, turn.Graced)
-	if e := st.last.Events[1]; e.Why != turn.KeyGone || e.Session != phoneSession {
+	if e := st.last.Events[1]; e.Cause != turn.KeyGone || e.Session != phoneSession {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantNick("al", lease.Grace, alice)
@@ -228,7 +228,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 	st, phoneSession := newLostKeyHarness(t)
 	st.mustApply(incA, AssignKey{alice, phone, bob})
 	st.wantEvents(turn.Detached, turn.Freed, turn.RoomParted, turn.KeyAdded)
-	if e := st.last.Events[3]; e.Identity != alice || e.Why != turn.ByOperator || e.By != bob {
+	if e := st.last.Events[3]; e.Identity != alice || e.Cause != turn.ByOperator || e.By != bob {
 		t.Fatalf("told %+v", e)
 	}
 	st.reloadFromSnapshot()
@@ -240,7 +240,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 	st.wantRefused(incA, AssignKey{alice, phone, bob}, Exists)
 	st.wantRefused(incA, RevokeKey{bob, phone, bob}, NotThere)
 	st.mustApply(incA, RevokeKey{alice, alice.First(), bob})
-	if e := st.last.Events[0]; e.Kind != turn.KeyRemoved || e.Why != turn.ByOperator || e.By != bob {
+	if e := st.last.Events[0]; e.Kind != turn.KeyRemoved || e.Cause != turn.ByOperator || e.By != bob {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantRefused(incA, attachWithKey(sessionID(incA, 2), alice, "", "alice"), KeyDenied)

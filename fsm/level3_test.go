@@ -72,7 +72,7 @@ func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {
 			st.mustApply(here, next)
 			ended := ""
 			for _, e := range st.last.Events {
-				if e.Kind == turn.Detached && e.Why == turn.Evicted {
+				if e.Kind == turn.Detached && e.Cause == turn.Evicted {
 					ended += fmt.Sprint(e.Session.Number - 1)
 				}
 			}
@@ -86,7 +86,7 @@ func TestNonTerminalSessionNeverEvictsTerminalSession(t *testing.T) {
 func TestBotLoginIsAnnouncedLikeUserLogin(t *testing.T) {
 	st, s := newUpgradedHarness(t), sessionID(incA+200, 1)
 	token := st.mustApply(s.Incarnation, Attach{Session: s, Identity: alice, Nick: nick("alice"), For: ForBot}).Token
-	if e := st.last.Events[0]; e.Kind != turn.Granted || e.Why != turn.WasFree {
+	if e := st.last.Events[0]; e.Kind != turn.Granted || e.Cause != turn.WasFree {
 		t.Errorf("the event is %+v", e)
 	}
 	st.mustApply(s.Incarnation, Post{Session: s, Token: token, Room: room.Lobby, Text: "x"})

@@ -130,7 +130,7 @@ func TestOperatorCanForceNickRelease(t *testing.T) {
 	st.mustApply(incB, FreeName{"alice", bob})
 	st.wantEvents(turn.Detached, turn.Detached, turn.Freed)
 	for _, e := range st.last.Events {
-		if e.Why != turn.ByOperator || e.Token != tok || e.Identity != alice {
+		if e.Cause != turn.ByOperator || e.Token != tok || e.Identity != alice {
 			t.Fatalf("told %+v", e)
 		}
 	}
@@ -182,7 +182,7 @@ func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st.renew(incA, incB)
 	st.tick()
 	st.wantEvents(turn.Reserved)
-	if e := st.last.Events[0]; e.Why != turn.GraceOver {
+	if e := st.last.Events[0]; e.Cause != turn.GraceOver {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantNick("alice", lease.Reserved, alice)
@@ -191,7 +191,7 @@ func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st.reloadFromSnapshot()
 	back := st.attach(sessionID(incB, 2), alice, nick("alice")).Token
 	st.wantEvents(turn.Granted)
-	if e := st.last.Events[0]; back <= token || e.Why != turn.WasReserved {
+	if e := st.last.Events[0]; back <= token || e.Cause != turn.WasReserved {
 		t.Fatalf("she is back under %s after %s: %+v", back, token, e)
 	}
 	st.mustApply(incB, Release{Session: sessionID(incB, 2)}) // a released nickname becomes reserved immediately
@@ -206,7 +206,7 @@ func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st.advanceTime(1)
 	st.renew(incA, incB)
 	st.tick()
-	if e := st.last.Events[len(st.last.Events)-1]; e.Kind != turn.Freed || e.Why != turn.Unused {
+	if e := st.last.Events[len(st.last.Events)-1]; e.Kind != turn.Freed || e.Cause != turn.Unused {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantNick("alice", lease.Free, "")

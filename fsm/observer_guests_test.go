@@ -12,7 +12,7 @@ import (
 
 // removeDepartedGuest deletes the observer's records and mutes of a guest whose last nickname was released.
 func (o *observer) removeDepartedGuest(t *observedEntry, e turn.Event) {
-	if !e.Identity.Guest() || e.Why == turn.Nick || e.Why == turn.Moved {
+	if !e.Identity.Guest() || e.Cause == turn.Nick || e.Cause == turn.Moved {
 		return
 	}
 	for _, n := range o.names {

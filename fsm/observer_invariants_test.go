@@ -37,7 +37,7 @@ func (o *observer) checkEvents(t *observedEntry) {
 		case turn.Reserved:
 			o.checkNickExpiry(t, e)
 			o.checkNickRelease(t, e)
-			if e.Why == turn.ByOperator {
+			if e.Cause == turn.ByOperator {
 				o.checkNickGrant(t, e)
 				o.recordRegistration(e.Key, true)
 			}
@@ -83,7 +83,7 @@ func (o *observer) checkIncarnationEnd(t *observedEntry, e turn.Event) {
 		o.recordViolation(fenced, "incarnation %x ends a second time", e.Session.Incarnation)
 		return
 	}
-	if e.Why == turn.NodeExpired && !p.mayEnd {
+	if e.Cause == turn.NodeExpired && !p.mayEnd {
 		o.recordViolation(neverEarly, "incarnation %x expires at %d in entry %d, and was promised %d; a Tick: %v",
 			e.Session.Incarnation, o.now, t.index, p.soonest, t.ticked)
 	}
@@ -125,7 +125,7 @@ func (o *observer) checkNickGrant(t *observedEntry, e turn.Event) {
 // checkNickExpiry checks that a grace period or reservation expires only in a Tick, and not before its deadline. The
 // only exception is the limit on nicknames in their grace period.
 func (o *observer) checkNickExpiry(t *observedEntry, e turn.Event) {
-	if e.Why != turn.GraceOver && e.Why != turn.Unused {
+	if e.Cause != turn.GraceOver && e.Cause != turn.Unused {
 		t.touchedNicks[e.Key] = true
 		return
 	}

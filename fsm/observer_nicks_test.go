@@ -70,10 +70,10 @@ func (o *observer) nicksOf(who id.Identity) (kept, inGrace []string) {
 
 // checkDetach checks that a session is evicted only at limit.sessions, and records that it has left its nickname.
 func (o *observer) checkDetach(t *observedEntry, e turn.Event) {
-	if e.Why == turn.Evicted && o.countLiveSessions(e.Identity) < t.settingRanges[setting.LimitSessions][0] {
+	if e.Cause == turn.Evicted && o.countLiveSessions(e.Identity) < t.settingRanges[setting.LimitSessions][0] {
 		o.recordViolation(neverEarly, "%v of %s is evicted below the limit", e.Session, e.Identity)
 	}
-	if n, owned := o.names[e.Key]; owned && e.Why == turn.Moved {
+	if n, owned := o.names[e.Key]; owned && e.Cause == turn.Moved {
 		n.vacated = true
 		o.names[e.Key] = n
 	}
@@ -111,7 +111,7 @@ func (o *observer) checkRegistrations(t *observedEntry) {
 func (o *observer) checkNickLimit(t *observedEntry, e turn.Event) {
 	// A guest's login to their own nickname may evict its only session, which frees the nickname for a moment.
 	regained := slices.ContainsFunc(t.out.Events, func(f turn.Event) bool {
-		return f.Kind == turn.Freed && f.Why == turn.Evicted && f.Key == e.Key && f.Identity == e.Identity
+		return f.Kind == turn.Freed && f.Cause == turn.Evicted && f.Key == e.Key && f.Identity == e.Identity
 	})
 	kept, _ := o.nicksOf(e.Identity)
 	if limit := t.settingRanges[setting.LimitNames][1]; int64(len(kept)) >= limit && !regained {
@@ -152,7 +152,7 @@ func (o *observer) isExcessGracePeriod(t *observedEntry, e turn.Event) bool {
 // checkNickRelease checks the reason for which a nickname is freed or reserved without a grace period.
 func (o *observer) checkNickRelease(t *observedEntry, e turn.Event) {
 	allowed := true
-	switch e.Why {
+	switch e.Cause {
 	case turn.Nick:
 		allowed = o.previous.level < 2
 	case turn.Evicted, turn.LinkEnded, turn.ForCommand, turn.KeyGone:
@@ -165,19 +165,19 @@ func (o *observer) checkNickRelease(t *observedEntry, e turn.Event) {
 		allowed = slices.ContainsFunc(t.out.Events, func(f turn.Event) bool { return f.Kind == turn.Forgotten && f.Identity == e.Identity })
 	}
 	if !allowed && !e.Identity.Guest() {
-		o.recordViolation(neverEarly, "%s loses %q without a grace period, for reason %d", e.Identity, e.Key, e.Why)
+		o.recordViolation(neverEarly, "%s loses %q without a grace period, for reason %d", e.Identity, e.Key, e.Cause)
 	}
 }
 
 // checkTeamNickRelease checks that a team nickname is freed only if its owner is erased, has left the team, or gets
 // another team nickname.
 func (o *observer) checkTeamNickRelease(t *observedEntry, e turn.Event) {
-	if !o.names[e.Key].team || e.Why == turn.Erased {
+	if !o.names[e.Key].team || e.Cause == turn.Erased {
 		return
 	}
 	left := hasAccepted(t, func(c LeaveTeam) bool { return c.Who == e.Identity })
 	renamed := hasAccepted(t, func(c JoinTeam) bool { return c.Nick.Key != e.Key && o.names[c.Nick.Key].owner == e.Identity })
 	if !left && !renamed {
-		o.recordViolation(neverEarly, "%s loses the team nickname %q for reason %d", e.Identity, e.Key, e.Why)
+		o.recordViolation(neverEarly, "%s loses the team nickname %q for reason %d", e.Identity, e.Key, e.Cause)
 	}
 }

@@ -73,7 +73,7 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 			delete(r.operators, e.Identity)
 		}
 	case turn.Granted, turn.Attached:
-		if e.Why != turn.Nick && e.Why != turn.Moved && e.Session != (id.Session{}) && r.isBannedOrMuted("", ban.Out, e.Identity) {
+		if e.Cause != turn.Nick && e.Cause != turn.Moved && e.Session != (id.Session{}) && r.isBannedOrMuted("", ban.Out, e.Identity) {
 			o.recordViolation(fenced, "%s, who is banned, is on %q", e.Identity, e.Key)
 		}
 	case turn.Allowed, turn.NotAllowed:
@@ -264,7 +264,7 @@ func (o *observer) checkBanEvent(t *observedEntry, e turn.Event) {
 			delete(o.rooms.invited, room.Participant{Place: e.Place, Who: e.Identity})
 		}
 		return
-	case !existed || e.Why == turn.Over && (!t.ticked || until == 0 || until > o.now):
+	case !existed || e.Cause == turn.Over && (!t.ticked || until == 0 || until > o.now):
 		o.recordViolation(neverEarly, "what keeps %s from %s ends at %d, and was to last until %d", e.Key, e.Place, o.now, until)
 	}
 	delete(o.rooms.bans, k)

@@ -14,7 +14,7 @@ import (
 func formatOwnerLog(s *State, key string) string {
 	var all []string
 	for _, e := range s.OwnerLog().Of(key) {
-		all = append(all, fmt.Sprintf("%d.%d", e.Kind, e.Why))
+		all = append(all, fmt.Sprintf("%d.%d", e.Kind, e.Cause))
 	}
 	return strings.Join(all, " ")
 }
@@ -33,7 +33,7 @@ func TestNickOwnershipLogRecordsEveryChange(t *testing.T) {
 	st.attach(sessionID(incB, 2), bob, nick("alice"))
 	want := []struct {
 		kind turn.Kind
-		why  turn.Why
+		why  turn.Cause
 	}{
 		{turn.Granted, turn.WasFree}, {turn.Attached, turn.ItsOwner}, {turn.Detached, turn.NodeExited},
 		{turn.Detached, turn.ByOperator}, {turn.Graced, turn.ByOperator}, {turn.Freed, turn.GraceOver}, {turn.Granted, turn.WasFree},
@@ -43,7 +43,7 @@ func TestNickOwnershipLogRecordsEveryChange(t *testing.T) {
 		t.Fatalf("the log is %+v", got)
 	}
 	for i, e := range got {
-		if e.Kind != want[i].kind || e.Why != want[i].why || e.Nick != "alice" {
+		if e.Kind != want[i].kind || e.Cause != want[i].why || e.Nick != "alice" {
 			t.Errorf("%d is %+v, want %v", i, e, want[i])
 		}
 	}

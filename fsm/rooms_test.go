@@ -243,7 +243,7 @@ func TestUserRemovedFromLastRoomIsMovedToLobby(t *testing.T) {
 	c.mustApply(incA, c.partCommand(bob, "#lobby"))
 	c.mustApply(incA, RoomKick{c.session[alice], c.token[alice], "#r", bob, "be kind"})
 	c.wantEvents(turn.RoomParted, turn.RoomJoined)
-	if e := c.last.Events[0]; e.Why != turn.Kicked || e.By != alice || e.ByNick != "alice" || e.Text != "be kind" || e.Nick != "bob" {
+	if e := c.last.Events[0]; e.Cause != turn.Kicked || e.By != alice || e.ByNick != "alice" || e.Text != "be kind" || e.Nick != "bob" {
 		t.Fatalf("it is told as %+v", e)
 	}
 	c.wantMembers("#lobby", alice, bob, clara)
@@ -377,7 +377,7 @@ func TestBanEndsSessionsAndBlocksLogin(t *testing.T) {
 	c.wantRefused(incA, Ban{ban.Mute, "192.0.2.0/24", 0, "", ""}, BadName)
 	c.mustApply(incA, Ban{ban.Out, string(bob), id.Hour, "spam", alice})
 	c.wantEvents(turn.Banned, turn.Detached, turn.Detached, turn.Graced)
-	if e := c.last.Events[1]; e.Why != turn.WasBanned || e.By != alice {
+	if e := c.last.Events[1]; e.Cause != turn.WasBanned || e.By != alice {
 		t.Fatalf("he is out because of %+v", e)
 	}
 	c.wantNick("bob", lease.Grace, bob)

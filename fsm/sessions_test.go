@@ -124,7 +124,7 @@ func TestKickStartsGracePeriod(t *testing.T) {
 	st.attach(b, alice, nick("alice"))
 	st.mustApply(incB, Kick{a, bob}) // a node can kick a session that is on another node
 	st.wantEvents(turn.Detached)
-	if e := st.last.Events[0]; e.Why != turn.ByOperator || e.Session != a {
+	if e := st.last.Events[0]; e.Cause != turn.ByOperator || e.Session != a {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantNick("alice", lease.Held, alice)
@@ -161,12 +161,12 @@ func TestExecSessionDoesNotCountAsInteractiveLogin(t *testing.T) {
 	before, _ := st.s.People().Get(alice)
 	st.advanceTime(id.Minute)
 	st.mustApply(inc, Attach{Session: script, Identity: alice, Nick: nick("alice"), For: ForCommand})
-	if e := st.last.Events[0]; e.Kind != turn.Attached || e.Why != turn.ForCommand {
+	if e := st.last.Events[0]; e.Kind != turn.Attached || e.Cause != turn.ForCommand {
 		t.Errorf("it is told as %+v", e)
 	}
 	st.mustApply(inc, Detach{Session: script, How: Finished})
 	st.wantEvents(turn.Detached, turn.Graced)
-	if e := st.last.Events[1]; e.Why != turn.ForCommand {
+	if e := st.last.Events[1]; e.Cause != turn.ForCommand {
 		t.Errorf("its end is told as %+v", e)
 	}
 	after, _ := st.s.People().Get(alice)

@@ -123,7 +123,7 @@ func (c RetireKey) run(t *tx) Answer {
 	if c.Misfiled {
 		cause = keyring.Misfiled
 	}
-	return t.removeKey(c.Key, cause, keyring.Change{Why: turn.ByOperator, By: c.By})
+	return t.removeKey(c.Key, cause, keyring.Change{Cause: turn.ByOperator, By: c.By})
 }
 
 // DisownKey takes a current or removed key from a user and keeps no record of it, so that it can become another
@@ -149,7 +149,7 @@ func (c DisownKey) run(t *tx) Answer {
 	case !known || k.Who != c.Who:
 		return refuse(NotThere)
 	}
-	at := t.keys.Disown(t.Turn, k, keyring.Change{Why: turn.ByOperator, By: c.By})
+	at := t.keys.Disown(t.Turn, k, keyring.Change{Cause: turn.ByOperator, By: c.By})
 	if !k.Removed {
 		t.keys.Close(t.Turn, c.Who)
 		t.endKeyAccess(k, c.By)

@@ -17,19 +17,19 @@ func (w *storyRunner) formatEvent(e turn.Event) string {
 	case turn.NodeUp:
 		return w.formatIncarnation(e.Session.Incarnation) + " is live"
 	case turn.NodeDown:
-		return fmt.Sprintf("%s is no longer live: %s", w.formatIncarnation(e.Session.Incarnation), formatReason(e.Why))
+		return fmt.Sprintf("%s is no longer live: %s", w.formatIncarnation(e.Session.Incarnation), formatReason(e.Cause))
 	case turn.Granted:
-		return fmt.Sprintf("%s is granted to %s under token %d: %s", e.Nick, who, e.Token, formatReason(e.Why))
+		return fmt.Sprintf("%s is granted to %s under token %d: %s", e.Nick, who, e.Token, formatReason(e.Cause))
 	case turn.Attached:
-		return fmt.Sprintf("%s is on %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Why))
+		return fmt.Sprintf("%s is on %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Cause))
 	case turn.Detached:
-		return fmt.Sprintf("%s is off %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Why))
+		return fmt.Sprintf("%s is off %s: %s", w.formatSession(e.Session), e.Nick, formatReason(e.Cause))
 	case turn.Graced:
-		return fmt.Sprintf("%s is %s's alone, in grace: %s", e.Nick, who, formatReason(e.Why))
+		return fmt.Sprintf("%s is %s's alone, in grace: %s", e.Nick, who, formatReason(e.Cause))
 	case turn.Freed:
-		return fmt.Sprintf("%s is anybody's: %s", e.Nick, formatReason(e.Why))
+		return fmt.Sprintf("%s is anybody's: %s", e.Nick, formatReason(e.Cause))
 	case turn.Reserved:
-		return fmt.Sprintf("%s is %s's alone, reserved: %s", e.Nick, who, formatReason(e.Why))
+		return fmt.Sprintf("%s is %s's alone, reserved: %s", e.Nick, who, formatReason(e.Cause))
 	case turn.Registered:
 		return e.Nick + " is registered"
 	case turn.NotRegistered:
@@ -49,8 +49,8 @@ func (w *storyRunner) formatEvent(e turn.Event) string {
 	case turn.RoomJoined:
 		return fmt.Sprintf("%s joins %s", who, e.Place)
 	case turn.RoomParted:
-		if e.Why > 0 {
-			return fmt.Sprintf("%s is put out of %s by %s: %s", who, e.Place, formatIdentity(e.By), formatReason(e.Why))
+		if e.Cause > 0 {
+			return fmt.Sprintf("%s is put out of %s by %s: %s", who, e.Place, formatIdentity(e.By), formatReason(e.Cause))
 		}
 		return fmt.Sprintf("%s leaves %s", who, e.Place)
 	case turn.SettingSet:
@@ -96,7 +96,7 @@ func (w *storyRunner) formatPresence(who id.Identity) string {
 	return formatIdentity(who) + " is away, at all terminals"
 }
 
-func formatReason(y turn.Why) string {
+func formatReason(y turn.Cause) string {
 	texts := [...]string{
 		turn.WasFree: "it was free", turn.ItsOwner: "it is its owner's", turn.LinkEnded: "the connection ended", turn.Quit: "/release",
 		turn.Nick: "/nick", turn.NodeExpired: "its lease is over", turn.NodeReplaced: "it was started again", turn.NodeExited: "it was stopped",

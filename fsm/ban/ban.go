@@ -161,13 +161,13 @@ func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
 }
 
 // End lifts a ban or mute, which must exist, and emits an event.
-func (t *Table) End(tn *turn.Turn, b Ban, reason turn.Why, by id.Identity, byNick string) id.Event {
+func (t *Table) End(tn *turn.Turn, b Ban, reason turn.Cause, by id.Identity, byNick string) id.Event {
 	t.removeFromIndexes(b)
 	t.rows.Delete(b.ID)
 	t.rebuildNetworks(b.ID)
 	tn.Journal.Delete(table.Bans, b.ID.Place+" "+b.ID.Subject)
 	e := b.newEvent(turn.Unbanned, turn.Unmuted)
-	e.Why = reason
+	e.Cause = reason
 	e.By = by
 	e.ByNick = byNick
 	return tn.Emit(e)

@@ -246,7 +246,7 @@ func (t *Table) deletePairingCode(tn *turn.Turn, c Code) {
 // Change describes who is adding or removing a key.
 type Change struct {
 	Session id.Session // the session that made the change, if the user changed their own keys
-	Why     turn.Why   // turn.ByOperator if an operator made the change, and zero otherwise
+	Cause   turn.Cause // turn.ByOperator if an operator made the change, and zero otherwise
 	By      id.Identity
 	NoLogin bool // the added key has not authenticated, so its last login time is not updated
 }
@@ -274,7 +274,7 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, fingerprint id.Fingerprint, 
 		k.Used = tn.Wall
 	}
 	t.putKey(tn, k)
-	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(fingerprint), Session: by.Session, Why: by.Why, By: by.By})
+	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(fingerprint), Session: by.Session, Cause: by.Cause, By: by.By})
 }
 
 // Remove removes a key from an identity, which must have another key. The table keeps a record of the removed key, with
@@ -300,7 +300,7 @@ func (t *Table) Disown(tn *turn.Turn, k Key, by Change) id.Event {
 }
 
 func emitRemoval(tn *turn.Turn, k Key, by Change) id.Event {
-	return tn.Emit(turn.Event{Kind: turn.KeyRemoved, Identity: k.Who, Key: string(k.Print), Session: by.Session, Why: by.Why, By: by.By})
+	return tn.Emit(turn.Event{Kind: turn.KeyRemoved, Identity: k.Who, Key: string(k.Print), Session: by.Session, Cause: by.Cause, By: by.By})
 }
 
 // Use records a login with a key.

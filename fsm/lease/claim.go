@@ -56,7 +56,7 @@ func (t *Table) changeSessionNick(tn *turn.Turn, s Session, to Nick, opts releas
 	t.putSession(tn, s)
 	token, _ := t.claimNick(tn, Attachment{Session: s.ID, Identity: s.Identity, Nick: to}, turn.Attached, opts.reason)
 	at := tn.Emit(turn.Event{
-		Kind: turn.Renamed, Why: opts.reason, Identity: s.Identity, Session: s.ID,
+		Kind: turn.Renamed, Cause: opts.reason, Identity: s.Identity, Session: s.ID,
 		Key: to.Key, Nick: to.Display, Old: old.Display, Token: token, By: opts.by,
 	})
 	return token, at
@@ -97,14 +97,14 @@ func (t *Table) Compare(tn *turn.Turn, to Nick) {
 
 // changeSpelling changes the display form and skeletons of a nickname, but not its key or token. The caller must have
 // checked the new skeletons for conflicts with Table.Conflict.
-func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Why, by id.Identity) (id.Token, id.Event) {
+func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Cause, by id.Identity) (id.Token, id.Event) {
 	r, _ := t.names.Get(to.Key)
 	n := r.Name
 	if n.Nick == to {
 		return n.Token, id.Event{}
 	}
 	e := turn.Event{
-		Kind: turn.Renamed, Why: reason, Identity: s.Identity, Session: s.ID,
+		Kind: turn.Renamed, Cause: reason, Identity: s.Identity, Session: s.ID,
 		Key: to.Key, Nick: to.Display, Old: n.Display, Token: n.Token, By: by,
 	}
 	t.ix.removeName(n)
@@ -116,9 +116,9 @@ func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Wh
 
 // claimNick adds a session to the row of the nickname that it claims. It grants a new fencing token if the nickname
 // was free or reserved.
-func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grantReason turn.Why) (id.Token, id.Event) {
+func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grantReason turn.Cause) (id.Token, id.Event) {
 	e := turn.Event{
-		Kind: kind, Why: turn.ItsOwner, Identity: claim.Identity, Session: claim.Session,
+		Kind: kind, Cause: turn.ItsOwner, Identity: claim.Identity, Session: claim.Session,
 		Node: t.sessionNode(claim.Session), Key: claim.Nick.Key,
 	}
 	r, ok := t.names.Get(claim.Nick.Key)
@@ -126,15 +126,15 @@ func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grant
 	switch {
 	case !ok:
 		n = t.grantFencingToken(tn, Name{Nick: claim.Nick, Owner: claim.Identity})
-		e.Kind, e.Why = turn.Granted, grantReason
+		e.Kind, e.Cause = turn.Granted, grantReason
 	case n.ReservedUntil > 0:
 		n = t.grantFencingToken(tn, n)
-		e.Kind, e.Why = turn.Granted, turn.WasReserved
+		e.Kind, e.Cause = turn.Granted, turn.WasReserved
 	default:
 		n = t.pruneEndedSessions(tn, n)
 	}
 	if claim.Command {
-		e.Why = turn.ForCommand
+		e.Cause = turn.ForCommand
 	}
 	n.Sessions = insertSorted(n.Sessions, claim.Session, id.Session.Compare)
 	n.GraceUntil = 0
@@ -146,13 +146,13 @@ func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grant
 // Expel ends all sessions that hold a nickname and releases the nickname, even if it is registered. It returns the
 // Freed event, or false if the nickname was already free. The last argument is the operator who requested the
 // release, if any.
-func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Why, by id.Identity) (id.Event, bool) {
+func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Cause, by id.Identity) (id.Event, bool) {
 	r, ok := t.names.Get(key)
 	if !ok {
 		return id.Event{}, false
 	}
 	n := t.pruneEndedSessions(tn, r.Name)
-	e := turn.Event{Why: reason, Identity: n.Owner, Key: key, Nick: n.Display, Token: n.Token, By: by}
+	e := turn.Event{Cause: reason, Identity: n.Owner, Key: key, Nick: n.Display, Token: n.Token, By: by}
 	for _, sid := range n.Sessions {
 		s, _ := t.sessions.Get(sid)
 		t.deleteSession(tn, s)
@@ -193,13 +193,13 @@ type releaseOptions struct {
 	skipGrace  bool // no grace period follows if this is the last session
 	periods    Keep
 	graceStart id.Time // the start of the grace period
-	reason     turn.Why
+	reason     turn.Cause
 	by         id.Identity // the operator who caused the release, if any
 }
 
 // Release ends a session and releases its nickname without a grace period. If no other session holds the nickname, it
 // becomes free, or reserved if it is registered.
-func (t *Table) Release(tn *turn.Turn, s Session, keep Keep, reason turn.Why) id.Event {
+func (t *Table) Release(tn *turn.Turn, s Session, keep Keep, reason turn.Cause) id.Event {
 	t.deleteSession(tn, s)
 	return t.releaseClaim(tn, s, releaseOptions{skipGrace: true, periods: keep, reason: reason})
 }
@@ -215,14 +215,14 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity, key id.Fingerprint, keep Ke
 }
 
 // Detach ends a session. If no other session holds its nickname, the nickname enters its grace period.
-func (t *Table) Detach(tn *turn.Turn, s Session, keep Keep, reason turn.Why) id.Event {
+func (t *Table) Detach(tn *turn.Turn, s Session, keep Keep, reason turn.Cause) id.Event {
 	t.deleteSession(tn, s)
 	return t.releaseClaim(tn, s, releaseOptions{periods: keep, graceStart: tn.Now, reason: reason})
 }
 
 // Kick ends a session on behalf of an operator. If no other session holds its nickname, the nickname enters its grace
 // period.
-func (t *Table) Kick(tn *turn.Turn, s Session, keep Keep, reason turn.Why, by id.Identity) id.Event {
+func (t *Table) Kick(tn *turn.Turn, s Session, keep Keep, reason turn.Cause, by id.Identity) id.Event {
 	t.deleteSession(tn, s)
 	return t.releaseClaim(tn, s, releaseOptions{periods: keep, graceStart: tn.Now, reason: reason, by: by})
 }
@@ -235,7 +235,7 @@ func (t *Table) releaseClaim(tn *turn.Turn, s Session, opts releaseOptions) id.E
 	opts.skipGrace = opts.skipGrace || n.Owner.Guest()
 	n.Sessions = removeSorted(n.Sessions, s.ID, id.Session.Compare)
 	e := turn.Event{
-		Kind: turn.Detached, Why: opts.reason, Identity: n.Owner, Session: s.ID, Began: s.Began,
+		Kind: turn.Detached, Cause: opts.reason, Identity: n.Owner, Session: s.ID, Began: s.Began,
 		Node: t.sessionNode(s.ID), Key: n.Nick.Key, Nick: n.Display, Token: n.Token, By: opts.by, Command: s.For == ForCommand,
 	}
 	at := tn.Emit(e)
@@ -283,7 +283,7 @@ func (t *Table) pruneEndedSessions(tn *turn.Turn, n Name) Name {
 		n.Sessions = removeSorted(n.Sessions, sid, id.Session.Compare)
 		n.GraceUntil = max(n.GraceUntil, inc.EndedAt.Add(inc.Grace))
 		tn.Emit(turn.Event{
-			Kind: turn.Detached, Why: inc.Why, Identity: n.Owner, Session: sid, Began: s.Began, Node: inc.Node,
+			Kind: turn.Detached, Cause: inc.Cause, Identity: n.Owner, Session: sid, Began: s.Began, Node: inc.Node,
 			Key: n.Nick.Key, Nick: n.Display, Token: n.Token, Command: s.For == ForCommand,
 		})
 	}

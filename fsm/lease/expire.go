@@ -53,7 +53,7 @@ func (t *Table) sweepEndedSessions(tn *turn.Turn, budget int) int {
 				return 0
 			}
 			t.deleteSession(tn, s)
-			t.releaseClaim(tn, s, releaseOptions{periods: Keep{Grace: inc.Grace}, graceStart: inc.EndedAt, reason: inc.Why})
+			t.releaseClaim(tn, s, releaseOptions{periods: Keep{Grace: inc.Grace}, graceStart: inc.EndedAt, reason: inc.Cause})
 			budget--
 		}
 		t.deleteIncarnation(tn, e.inc)
@@ -71,9 +71,9 @@ func (t *Table) expireNicks(tn *turn.Turn, keep Keep, budget int) int {
 			break
 		}
 		r, _ := t.names.Get(key)
-		e := turn.Event{Kind: turn.Freed, Why: turn.GraceOver, Identity: r.Owner, Key: key, Nick: r.Display, Token: r.Token}
+		e := turn.Event{Kind: turn.Freed, Cause: turn.GraceOver, Identity: r.Owner, Key: key, Nick: r.Display, Token: r.Token}
 		if r.ReservedUntil > 0 {
-			e.Why = turn.Unused
+			e.Cause = turn.Unused
 		}
 		if n := r.Name; n.Registered && n.ReservedUntil == 0 {
 			e.Kind = turn.Reserved

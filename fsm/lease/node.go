@@ -60,7 +60,7 @@ func (t *Table) Extend(tn *turn.Turn, ttl id.Duration) {
 // End permanently ends an incarnation. Its sessions no longer hold their nicknames, and its commands are refused. The
 // grace periods of those nicknames start immediately, even though a later Tick removes the sessions. Guests get no
 // grace period, so their sessions end and their nicknames are released at once.
-func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, reason turn.Why) {
+func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, reason turn.Cause) {
 	i, ok := t.incarnations.Get(inc)
 	if !ok || i.Ended {
 		return
@@ -72,8 +72,8 @@ func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, reason
 	i.Ended = true
 	i.EndedAt = tn.Now
 	i.Grace = grace
-	i.Why = reason
-	tn.Emit(turn.Event{Kind: turn.NodeDown, Node: i.Node, Why: reason, Session: id.Session{Incarnation: inc}})
+	i.Cause = reason
+	tn.Emit(turn.Event{Kind: turn.NodeDown, Node: i.Node, Cause: reason, Session: id.Session{Incarnation: inc}})
 	if t.Carried(inc) == 0 {
 		t.deleteIncarnation(tn, inc)
 		return

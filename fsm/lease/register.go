@@ -20,7 +20,7 @@ func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id
 	case on:
 		t.putName(tn, n)
 	case n.ReservedUntil > 0:
-		e.Kind, e.Why = turn.Freed, turn.Unregistered
+		e.Kind, e.Cause = turn.Freed, turn.Unregistered
 		t.deleteName(tn, n)
 	default:
 		e.Kind = turn.NotRegistered
@@ -36,7 +36,7 @@ func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by 
 	row.GraceUntil, row.ReservedUntil = tn.Now, tn.Now.Add(keep.Reserved)
 	t.putName(tn, row)
 	return tn.Emit(turn.Event{
-		Kind: turn.Reserved, Why: turn.ByOperator, Identity: owner, Key: n.Key, Nick: n.Display, Token: row.Token, By: by,
+		Kind: turn.Reserved, Cause: turn.ByOperator, Identity: owner, Key: n.Key, Nick: n.Display, Token: row.Token, By: by,
 	})
 }
 

@@ -29,7 +29,7 @@ type Incarnation struct {
 	Ended   bool // the incarnation has ended and its sessions await cleanup
 	EndedAt id.Time
 	Grace   id.Duration // the grace period in effect when the incarnation ended
-	Why     turn.Why    // why the incarnation ended
+	Cause   turn.Cause  // why the incarnation ended
 }
 
 // Key returns the incarnation's ID.
@@ -47,7 +47,7 @@ func (i *Incarnation) Code(x *wire.Coder) {
 	x.Bool(&i.Ended)
 	wire.Int(x, &i.EndedAt)
 	wire.Int(x, &i.Grace)
-	wire.Byte(x, &i.Why)
+	wire.Byte(x, &i.Cause)
 }
 
 // Session is a user's connection. Each session holds one nickname.

@@ -120,8 +120,8 @@ func (t *Table) checkNames(names iter.Seq[nameRow]) error {
 func (t *Table) checkIncarnations() error {
 	live := map[id.Node]id.Incarnation{}
 	for _, i := range t.incarnations.Sorted() {
-		if i.ID == 0 || i.Ended != (i.Why != 0) || i.Why > turn.Moved {
-			return fmt.Errorf("lease: incarnation %x of %s: ended %v for reason %d", i.ID, i.Node, i.Ended, i.Why)
+		if i.ID == 0 || i.Ended != (i.Cause != 0) || i.Cause > turn.Moved {
+			return fmt.Errorf("lease: incarnation %x of %s: ended %v for reason %d", i.ID, i.Node, i.Ended, i.Cause)
 		}
 		if i.Ended {
 			continue

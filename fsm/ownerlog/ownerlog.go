@@ -17,7 +17,7 @@ const maxName = 128
 type Entry struct {
 	ID       id.Event
 	Kind     turn.Kind
-	Why      turn.Why
+	Cause    turn.Cause
 	At       id.Time // the cluster time of the change
 	Wall     id.Wall // the wall-clock time of the change, for display
 	Token    id.Token
@@ -37,7 +37,7 @@ func (en Entry) Cost() int { return 1 }
 func (en *Entry) serialize(x *wire.Coder) {
 	en.ID.Code(x)
 	wire.Byte(x, &en.Kind)
-	wire.Byte(x, &en.Why)
+	wire.Byte(x, &en.Cause)
 	wire.Int(x, &en.At)
 	wire.Int(x, &en.Wall)
 	wire.Uint(x, &en.Token)

@@ -359,7 +359,7 @@ func (t *Table) SetMade(tn *turn.Turn, name string, at id.Event) {
 type Departure struct {
 	Participant
 	Nick   string
-	Why    turn.Why    // zero if the member left voluntarily
+	Cause  turn.Cause  // zero if the member left voluntarily
 	By     id.Identity // the user who removed the member, if any
 	ByNick string
 	Reason string
@@ -384,7 +384,7 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, eligible func(id.Identity) bo
 	t.operators[s.Place] = cloneAndRemove(t.operators[s.Place], s.Who)
 	t.deleteReadPosition(tn, s)
 	at = tn.Emit(turn.Event{
-		Kind: turn.RoomParted, Why: d.Why, Place: s.Place, Identity: s.Who, Nick: d.Nick, By: d.By, ByNick: d.ByNick, Text: d.Reason,
+		Kind: turn.RoomParted, Cause: d.Cause, Place: s.Place, Identity: s.Who, Nick: d.Nick, By: d.By, ByNick: d.ByNick, Text: d.Reason,
 	})
 	if t.Size(s.Place) > 0 {
 		if r, _ := t.rooms.Get(s.Place); wasOperator && !r.Permanent() {

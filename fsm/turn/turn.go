@@ -120,35 +120,35 @@ func Kinds() (all []Kind) {
 	return all
 }
 
-// Why is the reason for an event. Existing values must not be renumbered.
-type Why byte
+// Cause is the reason for an event. Existing values must not be renumbered.
+type Cause byte
 
 // Reasons for events, most of them for changes of nickname ownership.
 const (
-	WasFree      Why = iota + 1 // the nickname was free
-	ItsOwner                    // the owner came back, or opened another session
-	LinkEnded                   // the connection ended or timed out
-	Quit                        // the user quit or released the nickname
-	Nick                        // the user ran /nick
-	NodeExpired                 // the node's lease expired
-	NodeReplaced                // the node restarted
-	NodeExited                  // the node was stopped
-	NodeRemoved                 // the node was removed from the cluster
-	GraceOver                   // the grace period expired before the owner returned
-	ByOperator                  // an operator made the change
-	Evicted                     // the session was evicted because its user reached the session limit
-	WasReserved                 // the owner claimed a reserved nickname
-	Unused                      // the reservation expired
-	Unregistered                // the nickname was unregistered
-	KeyMoved                    // the key was added to another identity
-	KeyGone                     // the session's key was removed
-	Kicked                      // a room operator removed the user
-	WasBanned                   // the user was banned
-	Over                        // the ban or mute expired
-	Moved                       // an operator renamed the user
-	ForCommand                  // the session only ran an exec command, so other users are not notified
-	Erased                      // the user was erased
-	RoomGone                    // the room was deleted
+	WasFree      Cause = iota + 1 // the nickname was free
+	ItsOwner                      // the owner came back, or opened another session
+	LinkEnded                     // the connection ended or timed out
+	Quit                          // the user quit or released the nickname
+	Nick                          // the user ran /nick
+	NodeExpired                   // the node's lease expired
+	NodeReplaced                  // the node restarted
+	NodeExited                    // the node was stopped
+	NodeRemoved                   // the node was removed from the cluster
+	GraceOver                     // the grace period expired before the owner returned
+	ByOperator                    // an operator made the change
+	Evicted                       // the session was evicted because its user reached the session limit
+	WasReserved                   // the owner claimed a reserved nickname
+	Unused                        // the reservation expired
+	Unregistered                  // the nickname was unregistered
+	KeyMoved                      // the key was added to another identity
+	KeyGone                       // the session's key was removed
+	Kicked                        // a room operator removed the user
+	WasBanned                     // the user was banned
+	Over                          // the ban or mute expired
+	Moved                         // an operator renamed the user
+	ForCommand                    // the session only ran an exec command, so other users are not notified
+	Erased                        // the user was erased
+	RoomGone                      // the room was deleted
 )
 
 // Event describes a change made by a log entry. Fields that do not apply to its Kind are zero. An event is immutable
@@ -156,7 +156,7 @@ const (
 type Event struct {
 	ID       id.Event
 	Kind     Kind
-	Why      Why
+	Cause    Cause
 	Emote    bool // sent with /me
 	Verbatim bool // the text is rendered without markup
 	Here     bool // the message alerted the room with @here
@@ -195,7 +195,7 @@ func (e Event) OfOwnership() bool {
 // Encode writes the event for the rolling hash.
 func (e Event) Encode(enc *wire.Encoder) {
 	enc.Byte(byte(e.Kind))
-	enc.Byte(byte(e.Why))
+	enc.Byte(byte(e.Cause))
 	enc.Coder().Flags(&e.Emote, &e.Verbatim, &e.Here, &e.Call)
 	enc.Uint(uint64(e.Token))
 	enc.Fixed64(uint64(e.Session.Incarnation))

@@ -53,7 +53,7 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	switch left := a.FormatDayAndTime(p.Wall); {
 	case st.Lease().Name(n.Key).State != lease.Free:
 		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Name, left, p.Nick)
-	case len(log) == 0 || log[len(log)-1].Why != turn.GraceOver:
+	case len(log) == 0 || log[len(log)-1].Cause != turn.GraceOver:
 		return lang.New("%s went offline at %s and no longer has a nickname.", former.Name, left)
 	case shared == "":
 		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register.", former.Name, left)

@@ -274,7 +274,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.muted = st.HidesStatusTexts(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), lookup.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
-	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
+	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Cause != turn.ByOperator {
 		p, _ := st.People().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
 		n.leftAt = p.Wall
 	}

@@ -268,7 +268,7 @@ func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, s
 				segment.Messages = append(segment.Messages, Message{e.ID, e.Identity, e.Key, e.Text})
 			case e.Kind == turn.LeaderStarted:
 				w.leaders[e.ID] = true
-			case e.Kind == turn.NodeDown && e.Why == turn.NodeExpired:
+			case e.Kind == turn.NodeDown && e.Cause == turn.NodeExpired:
 				w.expiries[e.ID] = true
 			}
 		}

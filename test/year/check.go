@@ -118,11 +118,11 @@ func (y *simulation) checkScenarioCoverage() {
 	y.t.Helper()
 	for _, e := range y.eventLog.events {
 		switch {
-		case e.Kind == turn.Freed && e.Why == turn.GraceOver:
+		case e.Kind == turn.Freed && e.Cause == turn.GraceOver:
 			y.scenarioCounts["a grace ended"]++
-		case e.Kind == turn.Freed && e.Why == turn.Unused:
+		case e.Kind == turn.Freed && e.Cause == turn.Unused:
 			y.scenarioCounts["a registration ended"]++
-		case e.Kind == turn.Granted && e.Why == turn.WasReserved:
+		case e.Kind == turn.Granted && e.Cause == turn.WasReserved:
 			y.scenarioCounts["an owner returned to a reserved name"]++
 		case e.Kind == turn.Said:
 			y.scenarioCounts["a message was posted"]++

@@ -29,7 +29,7 @@ func validHistory() (events []turn.Event, lines []*postAttempt) {
 		said("amy", "hello"),
 		{Kind: turn.Detached, Identity: "amy", Key: "fine", Token: 1, Session: one, At: 5},
 		{Kind: turn.Graced, Identity: "amy", Key: "fine", Token: 1, At: 5},
-		{Kind: turn.Freed, Why: turn.GraceOver, Identity: "amy", Key: "fine", Token: 1, At: id.Time(gracePeriod) + 5},
+		{Kind: turn.Freed, Cause: turn.GraceOver, Identity: "amy", Key: "fine", Token: 1, At: id.Time(gracePeriod) + 5},
 		{Kind: turn.Granted, Identity: "ben", Key: "fine", Token: 2, Session: two, At: id.Time(gracePeriod) + 6},
 		said("ben", "bye"),
 	}

@@ -154,7 +154,7 @@ func (m *ownershipModel) applyRelease(e turn.Event, nick *nickState) {
 	if len(nick.sessions) > 0 {
 		m.addViolation(e, "it has %d sessions", len(nick.sessions))
 	}
-	switch e.Why {
+	switch e.Cause {
 	case turn.GraceOver:
 		m.checkOnTime(e, nick.lastSessionEnd.Add(gracePeriod))
 		if nick.registered != (e.Kind == turn.Reserved) {

@@ -31,7 +31,7 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 		case turn.NodeUp, turn.NodeDown:
 			r.wake.Notify()
 			if e.Kind == turn.NodeDown && e.Session.Incarnation == inc && inc != 0 {
-				if e.Why != turn.NodeExited {
+				if e.Cause != turn.NodeExited {
 					r.incarnationsLost.Add(1)
 				}
 				r.onIncarnationEnded(inc, base.ErrUnsent)
@@ -41,10 +41,10 @@ func (r *Renewer) OnApplied(out fsm.Outcome) {
 			r.changed.Notify()
 		case turn.Detached:
 			if e.Session.Incarnation == inc {
-				r.seats.onSessionEnded(e.Session, e.Why)
+				r.seats.onSessionEnded(e.Session, e.Cause)
 			}
 		case turn.Renamed:
-			if e.Why == turn.Moved && e.Session.Incarnation == inc {
+			if e.Cause == turn.Moved && e.Session.Incarnation == inc {
 				r.seats.onForcedRename(e.Session)
 			}
 		}

@@ -73,7 +73,7 @@ func (ss *Seats) onIncarnationEnded(inc id.Incarnation) {
 // onSessionEnded updates a seat after the state machine has ended the seat's session while the user is still
 // connected. The session may have been evicted by a newer session of the same user or ended by an operator, or its
 // SSH key may no longer belong to the user.
-func (ss *Seats) onSessionEnded(session id.Session, reason turn.Why) {
+func (ss *Seats) onSessionEnded(session id.Session, reason turn.Cause) {
 	switch reason {
 	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.WasBanned, turn.Erased:
 	default:

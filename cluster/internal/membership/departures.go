@@ -37,7 +37,7 @@ func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.
 // departure describes a node whose incarnation has ended and whose users' nicknames are entering their grace period.
 type departure struct {
 	node         id.Node
-	reason       turn.Why
+	reason       turn.Cause
 	nicksInGrace int
 	returned     bool // the node has a new incarnation already
 }
@@ -67,12 +67,12 @@ func (dl *departureLogger) readFeed() {
 		for _, e := range events {
 			switch e.Kind {
 			case turn.NodeDown:
-				dl.pending[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Why}
+				dl.pending[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Cause}
 			case turn.NodeUp:
 				dl.logNodeRecovered(e.Node)
 			case turn.Graced:
 				for _, d := range dl.pending {
-					if d.node == e.Node && d.reason == e.Why {
+					if d.node == e.Node && d.reason == e.Cause {
 						d.nicksInGrace++
 					}
 				}
@@ -125,7 +125,7 @@ func (dl *departureLogger) logNodeRecovered(node id.Node) {
 	}
 }
 
-func departureReason(reason turn.Why) string {
+func departureReason(reason turn.Cause) string {
 	switch reason {
 	case turn.NodeExpired:
 		return "its lease has ended"

@@ -30,7 +30,7 @@ type eventJSON struct {
 	Setting        nullString `json:"setting"`
 	Value          nullString `json:"value"` // depends on the event: the new value ("set"), the key ("key added", "key removed"), the note ("allowed") or the feature level ("upgraded")
 	By             nullString `json:"by"`    // the key that made the change, unless the owner made it; also null if the change came through the local socket
-	Why            nullString `json:"why"`
+	Cause          nullString `json:"why"`
 	Room           nullString `json:"room"`    // room of a moderation event; null if it is cluster-wide
 	Network        nullString `json:"network"` // the network in a "banned" or "unbanned" event
 	DurationMillis *int64     `json:"for_ms"`  // duration of a ban or mute; null if permanent
@@ -38,13 +38,13 @@ type eventJSON struct {
 	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event
 }
 
-// whyCell returns the event's cause for a table. The state records the same cause for /quit and /release. JSON calls
+// causeCell returns the event's cause for a table. The state records the same cause for /quit and /release. JSON calls
 // both "/quit", because programs compare that text.
-func (e eventJSON) whyCell() nullString {
-	if string(e.Why) == record.Cause(turn.Quit) {
+func (e eventJSON) causeCell() nullString {
+	if string(e.Cause) == record.Cause(turn.Quit) {
 		return "/quit or /release"
 	}
-	return e.Why
+	return e.Cause
 }
 
 // skippedEventsJSON is printed in place of events that the watch missed.
@@ -119,7 +119,7 @@ func lookupEventKind(k turn.Kind) eventKindInfo {
 // classifyEvent returns the category of an event. Leaving a room voluntarily and changing one's own message are not
 // moderation, so those events are hidden.
 func classifyEvent(e *turn.Event) eventCategory {
-	if (e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.WasBanned) || (e.Kind == turn.Amended && e.By == "") {
+	if (e.Kind == turn.RoomParted && e.Cause != turn.Kicked && e.Cause != turn.WasBanned) || (e.Kind == turn.Amended && e.By == "") {
 		return categoryHidden
 	}
 	return lookupEventKind(e.Kind).category
@@ -135,7 +135,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 		}
 		return append(append(out, line...), '\n')
 	}
-	name, details := j.Nick, j.whyCell()
+	name, details := j.Nick, j.causeCell()
 	switch e.Kind {
 	case turn.Renamed:
 		details = "was " + j.Old
@@ -158,7 +158,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 }
 
 func (w *watcher) eventToJSON(e *turn.Event) eventJSON {
-	j := eventJSON{Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Why: nullString(record.Cause(e.Why))}
+	j := eventJSON{Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Cause: nullString(record.Cause(e.Cause))}
 	if e.Kind == turn.SettingSet {
 		j.Setting = nullString(e.Key)
 		j.Value = nullString(e.Text)
@@ -303,9 +303,9 @@ func moderationDetails(e *turn.Event) string {
 		parts = append(parts, "for "+formatTimeLeft(e.For.Milliseconds()))
 	}
 	switch {
-	case e.Why == turn.Over:
-		parts = append(parts, record.Cause(e.Why))
-	case e.Kind == turn.Forgotten && e.Why == 0:
+	case e.Cause == turn.Over:
+		parts = append(parts, record.Cause(e.Cause))
+	case e.Kind == turn.Forgotten && e.Cause == 0:
 		parts = append(parts, "by /forget")
 	case e.ByNick != "":
 		parts = append(parts, "by "+e.ByNick)

@@ -44,7 +44,7 @@ func TestWatchShowsEveryEventKindNotExplicitlyExcluded(t *testing.T) {
 		f := newEmptyCluster(t)
 		for _, kind := range turn.Kinds() {
 			w := f.startWatch(f.commands(), sshfront.AdminRequest{}, "-o json")
-			f.events.publish([]turn.Event{{Kind: kind, Why: turn.Kicked, By: alice}})
+			f.events.publish([]turn.Event{{Kind: kind, Cause: turn.Kicked, By: alice}})
 			synctest.Wait()
 			out := w.stop().out
 			if shown := out != ""; shown == slices.Contains(excluded, kind) || strings.Contains(out, `"event":""`) {

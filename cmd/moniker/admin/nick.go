@@ -190,7 +190,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},
 		{title: "KEY", cell: func(e eventJSON) string { return shortKey(e.Owner) }},
 		{title: "NODE", cell: func(e eventJSON) string { return e.Node.orDash() }},
-		{title: "WHY", cell: func(e eventJSON) string { return e.whyCell().orDash() }},
+		{title: "WHY", cell: func(e eventJSON) string { return e.causeCell().orDash() }},
 	})
 }
 
@@ -198,7 +198,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 func ownerLogEntryToJSON(e ownerlog.Entry) eventJSON {
 	j := eventJSON{
 		Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Nick: nullString(e.Nick), Token: nullString(e.Token.String()),
-		Owner: nullString(e.Identity), Node: nullString(e.Node), By: nullString(e.By), Why: nullString(record.Cause(e.Why)),
+		Owner: nullString(e.Identity), Node: nullString(e.Node), By: nullString(e.By), Cause: nullString(record.Cause(e.Cause)),
 	}
 	if e.Session.Number != 0 && e.Node != "" {
 		j.Session = nullString(e.Node + "-" + e.Session.Short())

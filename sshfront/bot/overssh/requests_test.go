@@ -393,14 +393,14 @@ func TestSyncRequestIsAnsweredAfterPendingEventsAreSent(t *testing.T) {
 
 func TestQuitIsDistinguishedFromLostConnection(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
-		detachReason := func(end func(*fronttest.JSONClient)) turn.Why {
+		detachReason := func(end func(*fronttest.JSONClient)) turn.Cause {
 			p := s.OpenJSONClient()
 			before := s.Cluster.Events.Head()
 			end(p)
 			s.WaitIdle()
 			events, _, _ := s.Cluster.Events.Next(before, 10)
 			s.AssertEqual("the first event", events[0].Kind, turn.Detached)
-			return events[0].Why
+			return events[0].Cause
 		}
 		quit := detachReason(func(p *fronttest.JSONClient) {
 			p.Input(`{"do":"quit"}` + "\n" + `{"do":"say","room":"#ops","text":"late"}` + "\n")
@@ -415,7 +415,7 @@ func TestQuitIsDistinguishedFromLostConnection(t *testing.T) {
 		before := s.Cluster.Events.Head()
 		c.Close()
 		s.WaitIdle()
-		if events, _, _ := s.Cluster.Events.Next(before, 1); events[0].Why == quit {
+		if events, _, _ := s.Cluster.Events.Next(before, 1); events[0].Cause == quit {
 			t.Errorf("a lost connection ends with %v, too", quit)
 		}
 	})

@@ -316,7 +316,7 @@ func (e *End) Unwrap() error {
 func (a *Attachment) WhyEnded() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
-	var why turn.Why
+	var why turn.Cause
 	var open, erased bool
 	c.host.View(func(st *fsm.State) {
 		v = c.checkAdmission(st)
@@ -343,7 +343,7 @@ func (a *Attachment) WhyEnded() *End {
 	case !v.canStayConnected():
 		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.unlisted, logReason: v.rejectionReason()}
 	}
-	reason, ended := map[turn.Why]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[why]
+	reason, ended := map[turn.Cause]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[why]
 	if !ended {
 		return nil
 	}
@@ -376,11 +376,11 @@ func (a *Attachment) TurnAway() {
 // sessionEndReason returns why a user's session ended, or zero if the state has no record of the reason. It searches
 // the log of the session's last known nickname. It also searches the logs of the user's other nicknames, because an
 // operator may have renamed the user.
-func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Why {
+func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Cause {
 	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
 		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
 			if e.Kind == turn.Detached && e.Session == session {
-				return e.Why
+				return e.Cause
 			}
 		}
 	}

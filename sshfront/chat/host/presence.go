@@ -51,9 +51,9 @@ func isVisiblePresenceChange(st *fsm.State, e *turn.Event) bool {
 	case turn.RoomJoined, turn.Renamed:
 		return true
 	case turn.RoomParted:
-		return e.Why == 0 && e.Nick != "" // an empty nickname means that a long-absent user was purged
+		return e.Cause == 0 && e.Nick != "" // an empty nickname means that a long-absent user was purged
 	case turn.Granted:
-		return e.Why == turn.WasFree || e.Why == turn.WasReserved
+		return e.Cause == turn.WasFree || e.Cause == turn.WasReserved
 	case turn.Attached:
 		return isAnnouncedLogin(st, e)
 	}
@@ -64,14 +64,14 @@ func isVisiblePresenceChange(st *fsm.State, e *turn.Event) bool {
 // announced if the user had quit. It is also announced if only exec commands have held the nickname for longer than
 // the grace period.
 func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
-	if e.Why == turn.ForCommand {
+	if e.Cause == turn.ForCommand {
 		return false
 	}
 	switch was := lastPresenceChangeBefore(st, e.Key, e.ID); {
-	case was.Kind == turn.Graced && was.Why == turn.Quit:
+	case was.Kind == turn.Graced && was.Cause == turn.Quit:
 		return true
 	case was.Kind == turn.Graced || was.Kind == turn.Detached:
-		return (was.Why == turn.Quit || e.At.Sub(was.At) > st.Settings().Span(setting.LeaseGrace)) && !wasAlreadyConnected(st, e)
+		return (was.Cause == turn.Quit || e.At.Sub(was.At) > st.Settings().Span(setting.LeaseGrace)) && !wasAlreadyConnected(st, e)
 	}
 	return false
 }
@@ -93,9 +93,9 @@ func isAnnouncedLogout(st *fsm.State, e *turn.Event) bool {
 		return false
 	case e.Kind == turn.Detached: // no further event follows if an exec command still holds the nickname
 		return LastPresenceChange(st, e.Key).ID == e.ID
-	case e.Why == turn.GraceOver:
+	case e.Cause == turn.GraceOver:
 		was := lastPresenceChangeBefore(st, e.Key, e.ID)
-		return was.Why != turn.Quit && was.Why != turn.Nick
+		return was.Cause != turn.Quit && was.Cause != turn.Nick
 	}
 	return true
 }
@@ -103,11 +103,11 @@ func isAnnouncedLogout(st *fsm.State, e *turn.Event) bool {
 func mayBeAnnouncedLogout(e *turn.Event) bool {
 	switch {
 	case e.Kind == turn.Detached:
-		return e.Why == turn.Quit
+		return e.Cause == turn.Quit
 	case e.Identity.Guest():
-		return e.Why != turn.Nick && e.Why != turn.Moved
+		return e.Cause != turn.Nick && e.Cause != turn.Moved
 	}
-	return e.Why == turn.Quit || e.Why == turn.GraceOver || (e.Why == turn.ByOperator && e.Kind == turn.Freed)
+	return e.Cause == turn.Quit || e.Cause == turn.GraceOver || (e.Cause == turn.ByOperator && e.Kind == turn.Freed)
 }
 
 // LastPresenceChange returns the newest entry in a nickname's owner log that was not caused by an exec command, or
@@ -125,18 +125,18 @@ func lastPresenceChangeBefore(st *fsm.State, key string, before id.Event) (last 
 		if !before.After(was.ID) {
 			break
 		}
-		if was.Why == turn.ForCommand && (was.Kind == turn.Attached || was.Kind == turn.Granted) {
+		if was.Cause == turn.ForCommand && (was.Kind == turn.Attached || was.Kind == turn.Granted) {
 			commands = append(commands, was.Session)
 		}
-		if was.Kind != turn.Graced || was.Why == turn.ForCommand { // other Graced entries have the same cause as the preceding entry
-			ofCommand = was.Why == turn.ForCommand || slices.Contains(commands, was.Session)
+		if was.Kind != turn.Graced || was.Cause == turn.ForCommand { // other Graced entries have the same cause as the preceding entry
+			ofCommand = was.Cause == turn.ForCommand || slices.Contains(commands, was.Session)
 		}
 		switch {
 		case was.Kind == turn.Registered || was.Kind == turn.NotRegistered:
 		case !ofCommand:
 			last = was
 		case was.Kind == turn.Granted || last.Kind == 0:
-			last = ownerlog.Entry{Kind: turn.Detached, Why: turn.Quit}
+			last = ownerlog.Entry{Kind: turn.Detached, Cause: turn.Quit}
 		}
 	}
 	return last

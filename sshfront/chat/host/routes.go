@@ -52,7 +52,7 @@ func routeEvent(view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 	case turn.BotCalled:
 		return append(to, userGroup(e.To))
 	case turn.RoomJoined, turn.RoomParted:
-		if e.Why != 0 && e.Why != turn.RoomGone { // a kick is shown in a room of any size
+		if e.Cause != 0 && e.Cause != turn.RoomGone { // a kick is shown in a room of any size
 			return append(to, records, screens)
 		}
 		return appendPresenceGroups(append(to, records), view, e)

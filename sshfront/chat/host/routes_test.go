@@ -63,7 +63,7 @@ func TestBotsAndCommandsAreWokenForEveryDeliverableEvent(t *testing.T) {
 func TestEventRouteIsComputedOnceAndCached(t *testing.T) {
 	views := 0
 	r := &routeCache{view: func(f func(*fsm.State)) { views++; viewEmptyState(f) }}
-	e := &turn.Event{Kind: turn.Freed, Why: turn.GraceOver, Identity: "carol"}
+	e := &turn.Event{Kind: turn.Freed, Cause: turn.GraceOver, Identity: "carol"}
 	for range 100 {
 		r.lookup(e, 7)
 	}

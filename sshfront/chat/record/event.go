@@ -19,7 +19,7 @@ const (
 	Reacted      = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author
 	Unreacted    = "unreacted"       // the user removed a reaction
 	Joined       = "joined"          // the user joined the room
-	Left         = "left"            // the user left the room; the Why field is set if they were removed
+	Left         = "left"            // the user left the room; the Cause field is set if they were removed
 	Connected    = "connected"       // a session of the user began
 	Disconnected = "disconnected"    // a session of the user ended
 	Renamed      = "renamed"         // the user changed nickname; sent after "disconnected" for the old one (Old field) and "connected" for the new one
@@ -69,7 +69,7 @@ type Event struct {
 	Old       string      `json:"old,omitempty"`
 	By        id.Identity `json:"by,omitempty"` // the operator who performed the action
 	ByNick    string      `json:"by_nick,omitempty"`
-	Why       string      `json:"why,omitempty"`
+	Cause     string      `json:"why,omitempty"`
 	Reason    string      `json:"reason,omitempty"` // the reason that the operator gave
 	For       int64       `json:"for_ms,omitempty"` // duration in milliseconds; absent means unlimited
 	Events    int         `json:"events,omitempty"` // number of skipped events
@@ -126,7 +126,7 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	}
 	r := Event{
 		Event: name, ID: ID(e.ID), Time: Time(e.Wall), Nick: e.Nick, Owner: e.Identity, To: e.ToNick, ToOwner: e.To,
-		Text: e.Text, Emote: e.Emote, Here: e.Here, Call: e.Call, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
+		Text: e.Text, Emote: e.Emote, Here: e.Here, Call: e.Call, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Cause: Cause(e.Cause), For: e.For.Milliseconds(),
 	}
 	r.setPlace(e.Place)
 	switch e.Kind {
@@ -213,9 +213,9 @@ var eventNames = map[turn.Kind]string{
 
 // Cause returns the text for the reason of an event, or "" if there is none. The texts must not change, because
 // programs compare them.
-func Cause(w turn.Why) string { return causes[w] }
+func Cause(w turn.Cause) string { return causes[w] }
 
-var causes = map[turn.Why]string{
+var causes = map[turn.Cause]string{
 	turn.WasFree:      "was free",
 	turn.ItsOwner:     "its owner",
 	turn.LinkEnded:    "connection ended",

@@ -53,13 +53,13 @@ func TestAllNoticesAreTranslatedToChinese(t *testing.T) {
 	u, check := newChineseUser(t)
 	shown := map[turn.Kind]bool{}
 	for _, kind := range turn.Kinds() {
-		for _, why := range []turn.Why{0, turn.WasBanned, turn.ByOperator, turn.KeyGone, turn.Evicted} {
+		for _, why := range []turn.Cause{0, turn.WasBanned, turn.ByOperator, turn.KeyGone, turn.Evicted} {
 			for _, e := range []turn.Event{
 				{Identity: "A", To: "A"},
 				{Identity: "A", Place: "#运维", ByNick: "小明", For: 90 * id.Second, Text: "刷屏"},
 				{Identity: "B", Place: "#运维", Nick: "小明"},
 			} {
-				e.Kind, e.Why = kind, why
+				e.Kind, e.Cause = kind, why
 				text := u.Notice(&e, "#运维", profile.Row{})
 				shown[kind] = shown[kind] || text != ""
 				check(text)

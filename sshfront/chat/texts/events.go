@@ -57,17 +57,17 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 		return u.Lang.Text("You may write in %s again", scopeName(e.Place))
 	case e.Kind == turn.RoomDeleted && here:
 		return u.Lang.Text("An operator has deleted all messages of %s", e.Place)
-	case e.Kind == turn.RoomParted && e.Why == turn.RoomGone:
+	case e.Kind == turn.RoomParted && e.Cause == turn.RoomGone:
 		if mine {
 			return u.Lang.Text("An operator has deleted %s, with all its messages", e.Place)
 		}
-	case e.Kind == turn.RoomParted && mine && e.Why == turn.WasBanned:
+	case e.Kind == turn.RoomParted && mine && e.Cause == turn.WasBanned:
 		return u.Lang.Text("You were banned from %s%s", e.Place, u.banDetails(e, row))
-	case e.Kind == turn.RoomParted && here && e.Why == turn.WasBanned:
+	case e.Kind == turn.RoomParted && here && e.Cause == turn.WasBanned:
 		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, row))
-	case e.Kind == turn.RoomParted && mine && e.Why != 0:
+	case e.Kind == turn.RoomParted && mine && e.Cause != 0:
 		return u.Lang.Text("You were kicked from %s%s", e.Place, u.actionDetails(e, row))
-	case e.Kind == turn.RoomParted && here && e.Why != 0:
+	case e.Kind == turn.RoomParted && here && e.Cause != 0:
 		return u.Lang.Text("%s was kicked%s", e.Nick, u.actionDetails(e, row))
 	}
 	return ""
@@ -149,7 +149,7 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 		return ""
 	}
 	key := id.Short(id.Fingerprint(e.Key))
-	switch byOperator := e.Why == turn.ByOperator; {
+	switch byOperator := e.Cause == turn.ByOperator; {
 	case e.Kind == turn.KeyRemoved && byOperator:
 		return u.Lang.Text("An operator has removed %s from your keys.", key)
 	case e.Kind == turn.KeyRemoved:

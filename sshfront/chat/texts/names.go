@@ -126,7 +126,7 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 }
 
 // SessionEnded explains why the cluster has ended the session.
-func (u User) SessionEnded(w turn.Why) string {
+func (u User) SessionEnded(w turn.Cause) string {
 	name := u.Name.Display
 	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Name(u.Name.Key).Owner == u.Who })
 	switch {

@@ -45,13 +45,13 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 				r.cluster.Events.Wake()
 				synctest.Wait()
 			}
-			publish(turn.Event{Kind: turn.RoomParted, Why: turn.WasBanned, Identity: idOf("alice"), Place: "#old"})
+			publish(turn.Event{Kind: turn.RoomParted, Cause: turn.WasBanned, Identity: idOf("alice"), Place: "#old"})
 			before := alice.out.Len()
 			for _, who := range []string{"alice", "carol"} {
 				for _, place := range []string{"#ops", "#old"} {
-					for _, why := range []turn.Why{0, turn.WasFree, turn.Quit, turn.NodeExpired} {
+					for _, why := range []turn.Cause{0, turn.WasFree, turn.Quit, turn.NodeExpired} {
 						publish(turn.Event{
-							Kind: kind, Why: why, Identity: idOf(who), Nick: who, Key: who, Place: place, To: idOf("alice"), Of: of,
+							Kind: kind, Cause: why, Identity: idOf(who), Nick: who, Key: who, Place: place, To: idOf("alice"), Of: of,
 							Text: "the message", Session: id.Session{Incarnation: leaderNode, Number: 9},
 						})
 					}

@@ -45,7 +45,7 @@ func sessionRecentlyEndedByNodeLoss(st *fsm.State, owner id.Identity, key string
 }
 
 func isNodeLoss(e ownerlog.Entry) bool {
-	return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
+	return e.Cause == turn.NodeExpired || e.Cause == turn.NodeReplaced || e.Cause == turn.NodeExited || e.Cause == turn.NodeRemoved
 }
 
 // isLoginPlaceAmbiguous reports whether input typed during a login may be intended for a different place than the one

@@ -99,17 +99,17 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 	case turn.Freed, turn.Reserved, turn.Graced:
 		t.showPresence(e, screen.WentOffline)
 	case turn.RoomParted:
-		if e.Why == 0 { // A forced removal is shown by showNotice.
+		if e.Cause == 0 { // A forced removal is shown by showNotice.
 			t.showPresence(e, screen.Left)
 		}
 		if mine {
-			t.lastDeparture = departure{e.Place, e.Why != 0}
+			t.lastDeparture = departure{e.Place, e.Cause != 0}
 		}
 	case turn.Renamed:
 		switch {
-		case e.Why == turn.Moved && mine && e.Session == session:
+		case e.Cause == turn.Moved && mine && e.Session == session:
 			t.screen.ShowSystem(t.screen.Text("An operator has renamed you: you are %s now.", e.Nick), true)
-		case e.Why == turn.Moved && (mine || isDuplicateRename(events[:i], e)): // The rename produces one event per session of the user, and is shown only once.
+		case e.Cause == turn.Moved && (mine || isDuplicateRename(events[:i], e)): // The rename produces one event per session of the user, and is shown only once.
 		case !mine || (e.Session != session && t.With == ""):
 			t.screen.ShowSystemAt(e.Wall, t.renameNotice(e), false)
 		}
@@ -118,7 +118,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		}
 	case turn.Attached:
 		switch {
-		case e.Why == turn.ForCommand, t.terminals.programs[e.Session]:
+		case e.Cause == turn.ForCommand, t.terminals.programs[e.Session]:
 		case mine && e.Session != session:
 			t.screen.ShowSystem(t.terminals.terminalReconnectedNotice(t.screen.Prefs.Lang, e), false)
 		case !isPartOfRename(events[i:], e):
@@ -135,7 +135,7 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 			delete(t.terminals.programs, e.Session)
 		case slices.Contains(t.OwnSessions, e.Session):
 			t.changes.PreviousSessionEnded = true
-		case e.Why == turn.NodeExpired:
+		case e.Cause == turn.NodeExpired:
 			t.screen.ShowSystem(t.terminals.terminalLostNotice(t.screen.Prefs.Lang, e, session), false)
 		}
 	}
@@ -153,8 +153,8 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 		return
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
 		t.Printed.setTopic(e.Text)
-	case e.Kind == turn.RoomParted && mine && e.Why != 0:
-		t.bannedRooms[e.Place] = e.Why == turn.WasBanned
+	case e.Kind == turn.RoomParted && mine && e.Cause != 0:
+		t.bannedRooms[e.Place] = e.Cause == turn.WasBanned
 	case e.Kind == turn.Unbanned && mine:
 		if !t.bannedRooms[e.Place] {
 			return // do not report the lifting of a ban that the user did not know about

@@ -145,7 +145,7 @@ func (s *Seat) handleEvent(e turn.Event) {
 	if s.Holds().Session != e.Session {
 		return
 	}
-	switch e.Why {
+	switch e.Cause {
 	case turn.Evicted, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.WasBanned, turn.Erased:
 		if e.Kind == turn.Detached {
 			s.ForceDetach(&fsm.Answer{Code: fsm.NoSession})
