@@ -30,7 +30,7 @@ const (
 	NoSuchToken       // the join token is unknown, used, or has expired
 	NotThere          // the item that the command refers to does not exist
 	Exists            // a conflicting record already exists
-	BadValue          // the setting cannot have this value (Refusal.Why)
+	BadValue          // the setting cannot have this value (Refusal.Reason)
 	LastVoter         // the cluster would be left without a voter
 	InUse             // the nickname has a live session, or PartSafely would delete the room's messages
 	NotTheirs         // the nickname's owner is not the expected identity
@@ -59,7 +59,7 @@ const (
 	Unwanted          // operators have blocked the nickname
 	Unregistered      // the action requires a registered nickname
 	ReadOnly          // only room operators may post in the room
-	Unwelcome         // the recipient does not accept direct messages from the sender (Refusal.Why)
+	Unwelcome         // the recipient does not accept direct messages from the sender (Refusal.Reason)
 	OfTeam            // the nickname belongs to the team, and only LeaveTeam can release it
 	NoForget          // users may not erase themselves, because the "forget" setting is 0
 
@@ -104,7 +104,7 @@ func (c Code) String() string {
 type Refusal struct {
 	Conflict lease.Status // the conflicting nickname, if the code is Taken
 	Limit    int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
-	Why      string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Why holds the recipient's direct message preference ("private").
+	Reason   string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Reason holds the recipient's direct message preference ("private").
 	Ban      ban.Ban      // the ban or mute that applies, if the code is Barred or Muted
 	Wait     id.Duration  // the minimum time to wait, if the code is TooSoon
 	Room     string       // the room with a look-alike name, if the code is Alike and the user can see that room

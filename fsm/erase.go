@@ -233,7 +233,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 	}
 	if wait := max(t.forgotten.RemainingCooldown(s.Identity, selfEraseUserInterval, t.Now),
 		t.forgotten.RemainingCooldown(forgotten.AnyUser, selfEraseGlobalInterval, t.Now)); wait > 0 {
-		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Why: "erasure"}}
+		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Reason: "erasure"}}
 	}
 	name, _ := t.TeamName(s.Identity) // the audit entry may name the erased user only by their team nickname
 	at := t.eraseUser(identities, turn.Event{})

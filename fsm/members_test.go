@@ -154,7 +154,7 @@ func TestSettingsAreValidatedAgainstEachOther(t *testing.T) {
 	st := newHarness(t)
 	bad := func(n setting.Name, v int64) {
 		t.Helper()
-		if a := st.wantRefused(incA, SetSetting{n, v, alice}, BadValue); a.Refusal == nil || a.Refusal.Why == "" {
+		if a := st.wantRefused(incA, SetSetting{n, v, alice}, BadValue); a.Refusal == nil || a.Refusal.Reason == "" {
 			t.Fatalf("%s = %d is refused without a word", n, v)
 		}
 	}

@@ -38,7 +38,7 @@ func (c SetNotify) run(t *tx) Answer {
 	case !ok:
 		return a
 	case c.Level > profile.NotifyNothing:
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: "there is no such level"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "there is no such level"}}
 	case !t.rooms.In(c.Room, s.Identity):
 		return refuse(NotInRoom)
 	case c.Level != profile.NotifyAll && t.isUserDataFull():

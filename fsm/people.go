@@ -46,11 +46,11 @@ func (c SetOwn) run(t *tx) Answer {
 	d, known := profile.Define(c.Name)
 	switch {
 	case !known || d.Level > t.meta.level || c.Name == profile.Push:
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: "nothing of this name can be set"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "nothing of this name can be set"}}
 	case !d.Fits(c.Value):
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: d.Most}}
 	case !d.Allows(c.Value):
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: string(c.Name) + " cannot be this"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: string(c.Name) + " cannot be this"}}
 	case c.Value != "" && t.isUserDataFull():
 		return refuse(Full)
 	}

@@ -47,7 +47,7 @@ func (c SetPush) run(t *tx) Answer {
 		c.Value = ""
 		t.profiles.SetPush(t.Turn, s.Identity, "", "")
 	case !d.Allows(c.Value) || c.Topic == "":
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: "push cannot be this"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "push cannot be this"}}
 	case t.UnlistedKey(s.Print()): // the session is about to end, and a topic would outlive it
 		return refuse(NotAllowed)
 	case t.isUserDataFull():

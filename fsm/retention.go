@@ -75,7 +75,7 @@ func (c Expire) run(t *tx) Answer {
 		}
 	}
 	if !policyMatches {
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: "the retention has changed"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "the retention has changed"}}
 	}
 	budget := maxEvictedRows
 	for _, f := range c.Floors {
@@ -187,7 +187,7 @@ func (t *tx) setRoomRetention(name string, period id.Duration, by room.Actor) An
 	case r.Keeps == period:
 		return Answer{Code: OK}
 	case !t.Retention().Allows(period):
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: "a room keeps messages for a minute at least, and for retention.age at most"}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "a room keeps messages for a minute at least, and for retention.age at most"}}
 	}
 	at := t.rooms.SetKeeps(t.Turn, name, period, by)
 	if period == room.KeepsNothing {

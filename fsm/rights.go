@@ -219,7 +219,7 @@ func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
 		(policy == profile.Registered && s.hasRegisteredNick(from)) || s.hasPrivateContactWith(to, from) {
 		return false
 	}
-	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: policy}}
+	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Reason: policy}}
 	return true
 }
 

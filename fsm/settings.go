@@ -27,7 +27,7 @@ func (c SetSetting) serializeFields(x *wire.Coder) Command {
 
 func (c SetSetting) run(t *tx) Answer {
 	if reason := t.setting.Try(c.Name, c.Value); reason != "" {
-		return Answer{Code: BadValue, Refusal: &Refusal{Why: string(reason)}}
+		return Answer{Code: BadValue, Refusal: &Refusal{Reason: string(reason)}}
 	}
 	return okWithEvent(t.setting.Set(t.Turn, setting.Row{Name: c.Name, Value: c.Value, By: c.By, Wall: t.Wall}))
 }

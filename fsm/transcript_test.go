@@ -333,7 +333,7 @@ func (w *storyRunner) formatAnswer(p Proposal, a Answer) string {
 		case Taken:
 			text += " (" + w.formatNick(r.Conflict) + ")"
 		case BadValue:
-			text += " (" + r.Why + ")"
+			text += " (" + r.Reason + ")"
 		default:
 			text += fmt.Sprintf(" (%d)", r.Limit)
 		}

@@ -200,7 +200,7 @@ func answerToError(a fsm.Answer, subject string) error {
 	limit := int64(0)
 	reason := ""
 	if a.Refusal != nil {
-		limit, reason = a.Refusal.Limit, a.Refusal.Why
+		limit, reason = a.Refusal.Limit, a.Refusal.Reason
 	}
 	switch a.Code {
 	case fsm.OK:

@@ -36,7 +36,7 @@ func TestAllRefusalsAreTranslatedToChinese(t *testing.T) {
 	for _, code := range fsm.Codes() {
 		for _, r := range []*fsm.Refusal{
 			nil,
-			{Limit: 2, Wait: 90 * id.Second, Why: profile.Registered, Room: "#运维", Ban: ban.Ban{ID: ban.Key{Subject: "A"}, Until: 1 << 40}},
+			{Limit: 2, Wait: 90 * id.Second, Reason: profile.Registered, Room: "#运维", Ban: ban.Ban{ID: ban.Key{Subject: "A"}, Until: 1 << 40}},
 			{Ban: ban.Ban{ID: ban.Key{Place: "#运维", Subject: "B"}, Nick: "小明"}, Conflict: lease.Status{State: lease.Grace}},
 		} {
 			a := fsm.Answer{Code: code, Refusal: r}

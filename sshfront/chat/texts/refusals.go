@@ -35,7 +35,7 @@ func (u User) refusalText(a fsm.Answer) string {
 	case fsm.Muted:
 		return ExplainMute(u.Lang, r.Ban, u.clusterTime())
 	case fsm.TooSoon:
-		if r.Why != "" {
+		if r.Reason != "" {
 			return u.Lang.Text("Nothing was erased, because the last erasure was too short a time ago. Try again in %s.", lang.Span(FormatRemaining(r.Wait)))
 		}
 		return u.Lang.Text("The room is in slow mode. You can send again in %s.", lang.Span(FormatRemaining(r.Wait)))
@@ -56,7 +56,7 @@ func (u User) refusalText(a fsm.Answer) string {
 	case fsm.ReadOnly:
 		return u.Lang.Text("That room is read-only. Only its moderators can write in it.")
 	case fsm.Unwelcome:
-		return u.explainDirectMessagePolicy(r.Why)
+		return u.explainDirectMessagePolicy(r.Reason)
 	case fsm.Exists:
 		return u.Lang.Text("That user is in the room, or is already invited.")
 	case fsm.NotInRoom:

@@ -17,7 +17,7 @@ import (
 // texts, and two lists for the rest of their values. The lists name their lines by checksums and in order,
 // so that equal unsent texts keep their own values.
 
-// The values of resume.Ahead.Why.
+// The values of resume.Ahead.Reason.
 const (
 	whyMoved byte = iota
 	whyStayed
@@ -95,9 +95,9 @@ func (q *Queue) saveSight() resume.Ahead {
 	}
 	switch (draft | unreceived | q.sight.doubt) & ofPlace {
 	case stayed:
-		saved.Why = whyStayed
+		saved.Reason = whyStayed
 	case opened:
-		saved.Why = whyOpened
+		saved.Reason = whyOpened
 	}
 	return saved
 }
@@ -201,7 +201,7 @@ func (q *Queue) savedHistory(st *resume.State) (history []Unsent) {
 
 func (q *Queue) restoreSight(saved resume.Ahead) {
 	why := moved
-	switch saved.Why {
+	switch saved.Reason {
 	case whyStayed, whyNotParted:
 		why = stayed
 	case whyOpened:

@@ -102,9 +102,9 @@ type Typed struct {
 // Ahead determines which typed-ahead lines are returned to the user instead of being sent, because they may be
 // intended for another place.
 type Ahead struct {
-	Doubt Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
-	Why   byte   `json:"why,omitempty"`
-	Next  bool   `json:"next,omitempty"` // the place is in doubt, so the next line is held whenever it is begun
+	Doubt  Window `json:"doubt,omitzero"` // lines typed before the user could see the current place
+	Reason byte   `json:"why,omitempty"`
+	Next   bool   `json:"next,omitempty"` // the place is in doubt, so the next line is held whenever it is begun
 
 	Paste   Window `json:"paste,omitzero"`    // lines that follow a direct message in a paste
 	Address string `json:"address,omitempty"` // the prefix of the pasted direct message, such as "/msg bob "
