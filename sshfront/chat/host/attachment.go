@@ -143,7 +143,7 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 // logged instead of the given reason.
 func (a *Attachment) DropName(reason string) {
 	if a.Named() {
-		if end := a.WhyEnded(); end != nil {
+		if end := a.EndReason(); end != nil {
 			reason = end.logReason
 		}
 		a.Log("left", "because", reason)
@@ -172,7 +172,7 @@ func (a *Attachment) StopListening() { a.client.host.fanout.unsubscribe(&a.subsc
 func (a *Attachment) RefreshAccess() {
 	c, session := a.client, a.Seat().Holds().Session
 	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
-	a.Access.lapsed = !a.Access.Live && a.Named() && a.WhyEnded() == nil
+	a.Access.lapsed = !a.Access.Live && a.Named() && a.EndReason() == nil
 	a.updateSubscriptions()
 }
 
@@ -298,7 +298,7 @@ type End struct {
 	// state. Bots then get the code "not allowed".
 	Denied bool
 
-	logReason string // reason to write to the log; set by WhyEnded
+	logReason string // reason to write to the log; set by EndReason
 }
 
 func (e *End) Error() string { return e.Text }
@@ -311,9 +311,9 @@ func (e *End) Unwrap() error {
 	return Refusal(e.Text)
 }
 
-// WhyEnded returns the reason why the session has ended or must end, according to the state. It returns nil if the
+// EndReason returns the reason why the session has ended or must end, according to the state. It returns nil if the
 // session is live. It also returns nil if the node has only lost its lease and will reattach the session.
-func (a *Attachment) WhyEnded() *End {
+func (a *Attachment) EndReason() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
 	var why turn.Cause

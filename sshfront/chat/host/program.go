@@ -66,7 +66,7 @@ func (a *Attachment) Check() error {
 	if a.Access.Live && holds.Refused == nil && h.Health().State != Lost {
 		return nil
 	}
-	switch end := a.WhyEnded(); {
+	switch end := a.EndReason(); {
 	case end != nil:
 		if end.Cause == Excluded {
 			a.TurnAway()

@@ -77,7 +77,7 @@ func (r reconciler) refreshAndEndIfRemoved() bool {
 // or switches its identity, and returns true. Otherwise the node's lease has expired, and nothing is shown until the
 // node reattaches the session.
 func (r reconciler) endIfRemoved() (known bool) {
-	switch end := r.user.WhyEnded(); {
+	switch end := r.user.EndReason(); {
 	case end == nil:
 		return false
 	case end.Cause == host.KeyMoved:
