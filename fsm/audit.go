@@ -10,9 +10,9 @@ import (
 	"moniker/fsm/wire"
 )
 
-// BeginAct adds an audit entry for an operator's command before the command runs. Answer.Event is the ID of the
-// entry, which EndAct needs.
-type BeginAct struct {
+// BeginAuditEntry adds an audit entry for an operator's command before the command runs. Answer.Event is the ID of the
+// entry, which EndAuditEntry needs.
+type BeginAuditEntry struct {
 	Who     id.Identity // the operator; empty if the command came through the node's admin socket
 	Address string      // the network address of the operator's client
 	UID     uint32      // the ID of the local OS user, if the command came through the admin socket
@@ -21,9 +21,9 @@ type BeginAct struct {
 }
 
 // Kind implements Command.
-func (BeginAct) Kind() Kind { return KindBeginAct }
+func (BeginAuditEntry) Kind() Kind { return KindBeginAuditEntry }
 
-func (c BeginAct) serializeFields(x *wire.Coder) Command {
+func (c BeginAuditEntry) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.Address, audit.MaxAddress)
 	wire.Uint(x, &c.UID)
@@ -32,34 +32,34 @@ func (c BeginAct) serializeFields(x *wire.Coder) Command {
 	return c
 }
 
-func (c BeginAct) run(t *tx) Answer {
+func (c BeginAuditEntry) run(t *tx) Answer {
 	i, _ := t.lease.Incarnation(t.from)
 	node, _ := t.members.Member(i.Node)
-	at := t.Emit(turn.Event{Kind: turn.ActBegun, Identity: c.Who, Node: i.Node})
-	t.auditLog.Begin(t.Turn, audit.Act{
+	at := t.Emit(turn.Event{Kind: turn.AuditEntryBegun, Identity: c.Who, Node: i.Node})
+	t.auditLog.Begin(t.Turn, audit.Entry{
 		ID: at, Wall: t.Wall, Who: c.Who, UID: c.UID, Name: cmp.Or(t.lastNick(c.Who), c.User), Address: c.Address, Node: node.Name, Command: c.Command,
 	})
 	return okWithEvent(at)
 }
 
-// EndAct records the result of an operator's command in its audit entry. It is refused if the entry already has a
+// EndAuditEntry records the result of an operator's command in its audit entry. It is refused if the entry already has a
 // result or has been evicted.
-type EndAct struct {
-	Act    id.Event
+type EndAuditEntry struct {
+	Entry  id.Event
 	Result audit.Result
 }
 
 // Kind implements Command.
-func (EndAct) Kind() Kind { return KindEndAct }
+func (EndAuditEntry) Kind() Kind { return KindEndAuditEntry }
 
-func (c EndAct) serializeFields(x *wire.Coder) Command {
-	c.Act.Code(x)
+func (c EndAuditEntry) serializeFields(x *wire.Coder) Command {
+	c.Entry.Code(x)
 	c.Result.Code(x)
 	return c
 }
 
-func (c EndAct) run(t *tx) Answer {
-	if !t.auditLog.End(t.Turn, c.Act, c.Result) {
+func (c EndAuditEntry) run(t *tx) Answer {
+	if !t.auditLog.End(t.Turn, c.Entry, c.Result) {
 		return refuse(NotThere)
 	}
 	return Answer{Code: OK}

@@ -15,40 +15,40 @@ func TestAuditEntryIsRecordedBeforeCommandFinishes(t *testing.T) {
 	st := newUpgradedHarness(t)
 	st.attach(sessionID(incB+200, 1), alice, nick("alice"))
 	st.advanceTime(id.Second)
-	check := func(begin BeginAct, want audit.Act) {
+	check := func(begin BeginAuditEntry, want audit.Entry) {
 		t.Helper()
 		want.ID, want.Wall = st.mustApply(incA+200, begin).Event, id.Wall(st.now)+1
-		st.wantEvents(turn.ActBegun)
-		newest := func() audit.Act {
-			all := cloneViaSnapshot(t, st.s).Acts().Acts()
+		st.wantEvents(turn.AuditEntryBegun)
+		newest := func() audit.Entry {
+			all := cloneViaSnapshot(t, st.s).AuditLog().Entries()
 			return all[len(all)-1]
 		}
 		if got := newest(); got != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 		want.Ended, want.Result = true, audit.Result{Exit: 1, Error: "no"}
-		st.mustApply(incA+200, EndAct{want.ID, want.Result})
+		st.mustApply(incA+200, EndAuditEntry{want.ID, want.Result})
 		if got := newest(); got != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
-		st.wantRefused(incA+200, EndAct{Act: want.ID}, NotThere) // a recorded result cannot be overwritten
+		st.wantRefused(incA+200, EndAuditEntry{Entry: want.ID}, NotThere) // a recorded result cannot be overwritten
 	}
-	check(BeginAct{Who: alice, Address: "192.0.2.7", Command: "ban add mallory"},
-		audit.Act{Who: alice, Name: "alice", Address: "192.0.2.7", Node: "n1", Command: "ban add mallory"})
-	check(BeginAct{UID: 1000, User: "carol", Command: "motd clear"},
-		audit.Act{UID: 1000, Name: "carol", Node: "n1", Command: "motd clear"})
-	st.wantRefused(incA+200, EndAct{Act: id.Event{Index: 1, Sub: 9}}, NotThere)
+	check(BeginAuditEntry{Who: alice, Address: "192.0.2.7", Command: "ban add mallory"},
+		audit.Entry{Who: alice, Name: "alice", Address: "192.0.2.7", Node: "n1", Command: "ban add mallory"})
+	check(BeginAuditEntry{UID: 1000, User: "carol", Command: "motd clear"},
+		audit.Entry{UID: 1000, Name: "carol", Node: "n1", Command: "motd clear"})
+	st.wantRefused(incA+200, EndAuditEntry{Entry: id.Event{Index: 1, Sub: 9}}, NotThere)
 }
 
 func TestSelfErasureIsAudited(t *testing.T) {
 	st := newHarnessAtLevel(t, 3)
 	st.logIn("early", ForUser).mustApply(ForgetSelf{})
 	st.mustApply(0, RaiseLevel{Level: 4})
-	var want []audit.Act
+	var want []audit.Entry
 	erase := func(v testUser, name string) {
 		st.advanceTime(selfEraseGlobalInterval)
 		at := v.mustApply(ForgetSelf{}).Event
-		want = append(want, audit.Act{ID: at, Wall: id.Wall(st.now) + 1, Who: v.who, Name: name, Node: "n1", Command: "/forget", Ended: true})
+		want = append(want, audit.Entry{ID: at, Wall: id.Wall(st.now) + 1, Who: v.who, Name: name, Node: "n1", Command: "/forget", Ended: true})
 	}
 	erase(st.logIn("stranger", ForUser), "")
 	erase(st.logInTeamMember("alice"), "alice")
@@ -59,7 +59,7 @@ func TestSelfErasureIsAudited(t *testing.T) {
 	st.mustApply(upgradedIncA, SetSetting{setting.Forget, 0, ""})
 	v.wantRefused(ForgetSelf{}, NoForget)
 	st.mustApply(upgradedIncA, ForgetPerson{Who: bob})
-	if got := cloneViaSnapshot(t, st.s).Acts().Acts(); !slices.Equal(got, want) {
+	if got := cloneViaSnapshot(t, st.s).AuditLog().Entries(); !slices.Equal(got, want) {
 		t.Errorf("the audit has %+v, want %+v", got, want)
 	}
 }

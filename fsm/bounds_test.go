@@ -87,7 +87,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.EarlierDrafts:   0, // counted within the limit for all drafts, draft.MaxAll
 		table.Forgotten:       forgotten.MaxErasures * (boundedlog.KeyCost + boundedlog.EntryCost),
 		table.Origins:         origin.MaxAll,
-		table.Acts:            audit.MaxBytes + audit.MaxActs*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),
+		table.AuditLog:        audit.MaxBytes + audit.MaxEntries*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),
 		table.RefusedNames:    refused.Max * refused.MaxCost,
 		table.RegisteredRooms: limit(setting.LimitAllRooms) * 200,
 		table.Allowances:      limit(setting.LimitAllowed) * ban.AllowanceCost, // entries beyond the limit are counted in PeopleBytes

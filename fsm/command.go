@@ -61,8 +61,8 @@ const (
 	KindRenameName
 	KindSetMotd
 	KindRaiseLevel
-	KindBeginAct
-	KindEndAct
+	KindBeginAuditEntry
+	KindEndAuditEntry
 	KindAssignKey
 	KindRevokeKey
 	KindKeepDraft
@@ -165,8 +165,8 @@ var commandSpecs = [...]struct {
 	KindRenameName:        {RenameName{}, 1},
 	KindSetMotd:           {SetMotd{}, 1},
 	KindRaiseLevel:        {RaiseLevel{}, 1},
-	KindBeginAct:          {BeginAct{}, 2},
-	KindEndAct:            {EndAct{}, 2},
+	KindBeginAuditEntry:   {BeginAuditEntry{}, 2},
+	KindEndAuditEntry:     {EndAuditEntry{}, 2},
 	KindAssignKey:         {AssignKey{}, 2},
 	KindRevokeKey:         {RevokeKey{}, 2},
 	KindKeepDraft:         {KeepDraft{}, 2},

@@ -50,14 +50,14 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 	return b, s.Invariants()
 }
 
-// RecordAct adds an audit entry for the admin action that began an epoch, if the feature level has an audit log. It
+// RecordAuditEntry adds an audit entry for the admin action that began an epoch, if the feature level has an audit log. It
 // is not a command, and is called directly after NextEpoch.
-func (s *State) RecordAct(a audit.Act) {
-	if s.Level() < KindBeginAct.Level() {
+func (s *State) RecordAuditEntry(a audit.Entry) {
+	if s.Level() < KindBeginAuditEntry.Level() {
 		return
 	}
 	s.applySyntheticEntry(func(t *tx) {
-		a.ID = t.Emit(turn.Event{Kind: turn.ActBegun})
+		a.ID = t.Emit(turn.Event{Kind: turn.AuditEntryBegun})
 		t.auditLog.Begin(t.Turn, a)
 	})
 }

@@ -210,8 +210,8 @@ func TestNewEpochAddsAuditEntryAtLevel2AndAbove(t *testing.T) {
 		if _, err := s.NextEpoch("c2", survivingNode()); err != nil {
 			t.Fatal(err)
 		}
-		s.RecordAct(audit.Act{Command: "recover", Ended: true})
-		acts := cloneViaSnapshot(t, s).Acts().Acts()
+		s.RecordAuditEntry(audit.Entry{Command: "recover", Ended: true})
+		acts := cloneViaSnapshot(t, s).AuditLog().Entries()
 		if recorded := len(acts) > 0 && acts[len(acts)-1].Command == "recover"; recorded != (s.Level() >= 2) {
 			t.Errorf("at level %d the acts are %+v", s.Level(), acts)
 		}

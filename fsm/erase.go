@@ -238,7 +238,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 	name, _ := t.TeamName(s.Identity) // the audit entry may name the erased user only by their team nickname
 	at := t.eraseUser(identities, turn.Event{})
 	if t.meta.level >= forgetRulesLevel {
-		t.auditLog.AddByUser(t.Turn, audit.Act{
+		t.auditLog.AddByUser(t.Turn, audit.Entry{
 			ID: at, Wall: t.Wall, Who: s.Identity, Name: name.Display, Node: t.NodeName(t.from), Command: "/forget", Ended: true,
 		})
 	}

@@ -181,7 +181,7 @@ func (w *level2Workload) randomKey() id.Fingerprint {
 func (w *level2Workload) randomOperatorCommand(row lease.Session) Command {
 	who, by := row.Identity, oneOf(w, "", alice)
 	var act id.Event
-	if acts := w.s.Acts().Acts(); len(acts) > 0 {
+	if acts := w.s.AuditLog().Entries(); len(acts) > 0 {
 		act = oneOf(w, acts...).ID
 	}
 	return oneOf[Command](w,
@@ -189,7 +189,7 @@ func (w *level2Workload) randomOperatorCommand(row lease.Session) Command {
 		ReserveName{w.randomNick(), who, by}, SetKept{row.Nick, w.oneIn(2), by}, RenameName{row.Nick, w.randomNick(), by},
 		Ban{oneOf(w, ban.Out, ban.Mute), string(who), id.Minute, "why", by}, Unban{ban.Mute, string(who), by},
 		Allow{who, "note", by}, Disallow{who, by}, SetMotd{oneOf(w, "", "maintenance"), by},
-		BeginAct{by, "192.0.2.7", 1000, "carol", "ban add mallory"}, EndAct{act, audit.Result{Exit: 1, Error: "no"}},
+		BeginAuditEntry{by, "192.0.2.7", 1000, "carol", "ban add mallory"}, EndAuditEntry{act, audit.Result{Exit: 1, Error: "no"}},
 		AssignKey{who, w.randomKey(), by}, RevokeKey{who, oneOf(w, w.randomKey(), who.First()), by}, MarkBot{who, !w.oneIn(3), by},
 		RefuseName{w.randomNick(), by}, PermitName{w.randomNick().Key, by}, Clear{oneOf(w, "", w.randomRoom()), who, by, 0},
 	)

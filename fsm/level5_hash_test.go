@@ -77,7 +77,7 @@ func TestLevel5BoundsAreStable(t *testing.T) {
 	for name, bound := range map[string]struct{ got, want int64 }{
 		"MaxBatch": {MaxBatch, 256}, "MaxCommand": {MaxCommand, 32 << 10}, "MaxEntry": {MaxEntry, 1 << 20},
 		"TickBudget": {TickBudget, 1000}, "MaxBan": {int64(MaxBan / id.Day), 3650}, "MaxSlow": {int64(MaxSlow / id.Second), 86400},
-		"audit.MaxActs": {audit.MaxActs, 10_000}, "audit.MaxBytes": {audit.MaxBytes, 4 << 20}, "audit.MaxByUsers": {audit.MaxByUsers, 1000},
+		"audit.MaxActs": {audit.MaxEntries, 10_000}, "audit.MaxBytes": {audit.MaxBytes, 4 << 20}, "audit.MaxByUsers": {audit.MaxByUsers, 1000},
 		"draft.MaxEach": {draft.MaxEach, 72}, "draft.MaxAll": {draft.MaxAll, 4 << 20},
 		"forgotten.MaxErasures": {forgotten.MaxErasures, 1000}, "origin.MaxAll": {origin.MaxAll, 5 << 20},
 		"history.MaxReactions": {history.MaxReactions, 8}, "history.MaxReactors": {history.MaxReactors, 50},

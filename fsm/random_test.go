@@ -427,11 +427,11 @@ func (g *logGenerator) randomLevel2Command(from id.Incarnation) Command {
 		}
 		return KeepDraft{s, g.randomToken(s), draft.Text{Place: g.randomRoom(), Lines: make([]string, g.intN(3, "lines"))}}
 	}
-	acts := g.s.Acts().Acts()
+	acts := g.s.AuditLog().Entries()
 	if g.oneIn(2) || len(acts) == 0 {
-		return BeginAct{g.randomIdentity(), "192.0.2.7", uint32(g.intN(3, "uid")), "root", "motd clear"}
+		return BeginAuditEntry{g.randomIdentity(), "192.0.2.7", uint32(g.intN(3, "uid")), "root", "motd clear"}
 	}
-	return EndAct{acts[g.intN(len(acts), "act")].ID, audit.Result{Exit: byte(g.intN(5, "exit"))}}
+	return EndAuditEntry{acts[g.intN(len(acts), "act")].ID, audit.Result{Exit: byte(g.intN(5, "exit"))}}
 }
 
 // randomAdminCommand returns a random administrative command, such as one that blocks a nickname, clears messages or

@@ -31,7 +31,7 @@ func dumpQueryResults(s *State) string {
 			out += fmt.Sprintln(p, s.Rooms().ReadAt(participant(p, who)), s.History().Last(p, 1000))
 		}
 	}
-	out += fmt.Sprintln(s.Acts().Acts(), summarizeState(s).values)
+	out += fmt.Sprintln(s.AuditLog().Entries(), summarizeState(s).values)
 	for _, i := range s.Lease().Incarnations() {
 		last, open := s.Streams().Last(i.ID)
 		answer, _ := s.Streams().Answer(i.ID, last)

@@ -150,7 +150,7 @@ func (c AdmitMember) run(t *tx) Answer {
 	at := t.members.PutMember(t.Turn, member.Member{ID: c.Node, Name: c.Name, Peer: c.Peer, SSH: c.SSH, Role: role, Wall: t.Wall}, turn.MemberAdded)
 	i, _ := t.lease.Incarnation(t.from)
 	admitter, _ := t.members.Member(i.Node)
-	t.auditLog.Begin(t.Turn, audit.Act{
+	t.auditLog.Begin(t.Turn, audit.Entry{
 		ID: at, Wall: t.Wall, Name: audit.BySecret, Address: c.Peer[:min(len(c.Peer), audit.MaxAddress)], Node: admitter.Name, Command: action, Ended: true,
 	})
 	return okWithEvent(at)

@@ -60,7 +60,7 @@ func TestWipedNodeReplacesMemberWithSameNameAndAddress(t *testing.T) {
 	st.mustApply(upgradedIncA, newAdmitMemberCommand("SHA256:c", "n2", "b:1"))
 	st.wantRole(nodeB, member.Removed)
 	st.wantRole("SHA256:c", member.NonVoter)
-	if acts := st.s.Acts().Acts(); len(acts) != 1 || acts[0].Name != audit.BySecret || acts[0].Command != "replace n2" || acts[0].Node != "n1" {
+	if acts := st.s.AuditLog().Entries(); len(acts) != 1 || acts[0].Name != audit.BySecret || acts[0].Command != "replace n2" || acts[0].Node != "n1" {
 		t.Errorf("the record is %+v", acts)
 	}
 	st.wantRefused(upgradedIncA, newAdmitMemberCommand(nodeB, "n2", "b:1"), Denied)

@@ -25,18 +25,18 @@ const (
 
 // Limits for the whole audit log.
 const (
-	MaxActs       = 10_000
+	MaxEntries    = 10_000
 	MaxBytes      = 4 << 20
-	MaxByUsers    = 1_000 // the limit on entries caused by ordinary users, which do not count towards MaxActs
+	MaxByUsers    = 1_000 // the limit on entries caused by ordinary users, which do not count towards MaxEntries
 	entryOverhead = 256   // bytes per entry, excluding its strings
 )
 
-// BySecret is the value of Act.Name for an action that was authorized by the shared secret. Such an audit entry has
+// BySecret is the value of Entry.Name for an action that was authorized by the shared secret. Such an audit entry has
 // no operator identity, and its address is the node's.
 const BySecret = "the secret"
 
-// Act is an audit entry. It records a command that an operator ran.
-type Act struct {
+// Entry is an audit entry. It records a command that an operator ran.
+type Entry struct {
 	ID      id.Event
 	Wall    id.Wall     // when the command started
 	Who     id.Identity // the operator; empty for a local OS user on a node's admin socket
@@ -56,14 +56,14 @@ type Result struct {
 }
 
 // Event implements boundedlog.Entry.
-func (a Act) Event() id.Event { return a.ID }
+func (a Entry) Event() id.Event { return a.ID }
 
 // Cost implements boundedlog.Entry.
-func (a Act) Cost() int {
+func (a Entry) Cost() int {
 	return entryOverhead + len(a.Who) + len(a.Name) + len(a.Address) + len(a.Node) + len(a.Command) + len(a.Error)
 }
 
-func (a *Act) serialize(x *wire.Coder) {
+func (a *Entry) serialize(x *wire.Coder) {
 	a.ID.Code(x)
 	wire.Int(x, &a.Wall)
 	wire.String(x, &a.Who, MaxName)
@@ -86,7 +86,7 @@ func (r *Result) Code(x *wire.Coder) {
 // the copy cheap.
 type Table struct{ log entryLog }
 
-type entryLog boundedlog.Methods[*Act]
+type entryLog boundedlog.Methods[*Entry]
 
 // The log stores the entries of operators and of ordinary users under separate keys.
 const (
@@ -95,24 +95,24 @@ const (
 )
 
 func logLimits() boundedlog.Limits {
-	return boundedlog.Limits{PerKey: MaxActs, BytesPerKey: MaxBytes, All: MaxActs + MaxByUsers}
+	return boundedlog.Limits{PerKey: MaxEntries, BytesPerKey: MaxBytes, All: MaxEntries + MaxByUsers}
 }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{boundedlog.New(table.Acts, func(x *wire.Coder, a **Act) {
+	return &Table{boundedlog.New(table.AuditLog, func(x *wire.Coder, a **Entry) {
 		if x.Reading() {
-			*a = &Act{}
+			*a = &Entry{}
 		}
 		(*a).serialize(x)
 	})}
 }
 
 // Begin records the start of an admin action and evicts the oldest entries that exceed the limits.
-func (t *Table) Begin(tn *turn.Turn, a Act) { t.log.Append(tn, operatorKey, &a, logLimits()) }
+func (t *Table) Begin(tn *turn.Turn, a Entry) { t.log.Append(tn, operatorKey, &a, logLimits()) }
 
 // AddByUser records a completed action of an ordinary user and evicts the oldest user entries beyond MaxByUsers.
-func (t *Table) AddByUser(tn *turn.Turn, a Act) {
+func (t *Table) AddByUser(tn *turn.Turn, a Entry) {
 	userLimits := logLimits()
 	userLimits.PerKey = MaxByUsers
 	t.log.Append(tn, userKey, &a, userLimits)
@@ -131,13 +131,13 @@ func (t *Table) End(tn *turn.Turn, act id.Event, r Result) bool {
 	return ok
 }
 
-// Acts returns all audit entries, oldest first.
-func (t *Table) Acts() []Act {
-	var all []Act
+// Entries returns all audit entries, oldest first.
+func (t *Table) Entries() []Entry {
+	var all []Entry
 	for _, a := range slices.Concat(t.log.From(operatorKey, id.Event{}), t.log.From(userKey, id.Event{})) {
 		all = append(all, *a)
 	}
-	slices.SortFunc(all, func(a, b Act) int { return a.ID.Compare(b.ID) })
+	slices.SortFunc(all, func(a, b Entry) int { return a.ID.Compare(b.ID) })
 	return all
 }
 

@@ -17,18 +17,18 @@ func TestAuditLogIsBoundedByCountAndBytes(t *testing.T) {
 		command, error int
 		kept           int
 	}{
-		{"short", 0, 0, MaxActs},
+		{"short", 0, 0, MaxEntries},
 		{"long", MaxCommand, MaxError, MaxBytes / (entryOverhead + MaxCommand + MaxError)},
 	} {
 		tab := New()
 		total := c.kept + 10
 		for n := 1; n <= total; n++ {
-			tab.Begin(&turn.Turn{}, Act{ID: eventAt(n), Command: strings.Repeat("x", c.command)})
+			tab.Begin(&turn.Turn{}, Entry{ID: eventAt(n), Command: strings.Repeat("x", c.command)})
 			if c.error > 0 && !tab.End(&turn.Turn{}, eventAt(n), Result{Exit: 1, Error: strings.Repeat("y", c.error)}) {
 				t.Fatalf("%s: act %d has no result", c.name, n)
 			}
 		}
-		if all := tab.Acts(); len(all) != c.kept || all[len(all)-1].ID != eventAt(total) {
+		if all := tab.Entries(); len(all) != c.kept || all[len(all)-1].ID != eventAt(total) {
 			t.Errorf("%s: %d acts are kept, want the newest %d", c.name, len(all), c.kept)
 		}
 		if tab.End(&turn.Turn{}, eventAt(1), Result{}) {
@@ -37,7 +37,7 @@ func TestAuditLogIsBoundedByCountAndBytes(t *testing.T) {
 		other := New()
 		tabletest.Copy(t, tab.Parts(), other.Parts())
 		for _, tab := range []*Table{tab, other} {
-			tab.Begin(&turn.Turn{}, Act{ID: eventAt(total + 1)})
+			tab.Begin(&turn.Turn{}, Entry{ID: eventAt(total + 1)})
 			if err := tab.Check(id.Index(total + 1)); err != nil {
 				t.Errorf("%s: %v", c.name, err)
 			}
@@ -50,19 +50,19 @@ func TestAuditLogIsBoundedByCountAndBytes(t *testing.T) {
 
 func TestUserEntriesDoNotEvictOperatorEntries(t *testing.T) {
 	tab := New()
-	const last = MaxActs + 2*MaxByUsers
+	const last = MaxEntries + 2*MaxByUsers
 	for n := 1; n <= last; n++ {
-		if n < MaxActs || n == last {
-			tab.Begin(&turn.Turn{}, Act{ID: eventAt(n)})
+		if n < MaxEntries || n == last {
+			tab.Begin(&turn.Turn{}, Entry{ID: eventAt(n)})
 		} else {
-			tab.AddByUser(&turn.Turn{}, Act{ID: eventAt(n)})
+			tab.AddByUser(&turn.Turn{}, Entry{ID: eventAt(n)})
 		}
 	}
-	all := tab.Acts()
-	if len(all) != MaxActs+MaxByUsers {
+	all := tab.Entries()
+	if len(all) != MaxEntries+MaxByUsers {
 		t.Fatalf("%d acts are kept", len(all))
 	}
-	for i, want := range map[int]int{0: 1, MaxActs - 1: last - MaxByUsers, len(all) - 1: last} {
+	for i, want := range map[int]int{0: 1, MaxEntries - 1: last - MaxByUsers, len(all) - 1: last} {
 		if all[i].ID != eventAt(want) {
 			t.Errorf("act %d is %v, want %v", i, all[i].ID, eventAt(want))
 		}

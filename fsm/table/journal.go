@@ -31,7 +31,7 @@ const (
 	Bans
 	Allowances
 	Notices
-	Acts // first section of feature level 2
+	AuditLog // first section of feature level 2
 	Drafts
 	Bots
 	RefusedNames

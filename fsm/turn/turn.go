@@ -92,7 +92,7 @@ const (
 	MotdSet                             // e.Identity set the message of the day to e.Text, or removed it if the text is empty
 	Uninvited                           // e.Identity withdrew the invitation of user e.To to room e.Place
 	LevelRaised                         // e.Identity raised the feature level to e.Text
-	ActBegun                            // an admin action started; e.Identity is the operator, or empty for a local user
+	AuditEntryBegun                     // an admin action started; e.Identity is the operator, or empty for a local user
 	BotCalled                           // e.Identity sent slash command e.Key with arguments e.Text to bot e.To in e.Place
 	NameRefused                         // an operator blocked nickname e.Key, for all users unless e.Identity is set
 	NamePermitted                       // an operator unblocked nickname e.Key

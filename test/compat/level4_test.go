@@ -52,8 +52,8 @@ func checkLevel4State(t *testing.T, s *fsm.State, prefix string) {
 	if last := s.History().Last(room, 1); len(last) == 0 || !s.HereMentions(room, colleague, last[0].ID) {
 		t.Errorf("the colleague is not mentioned by %+v", last)
 	}
-	isForget := func(a audit.Act) bool { return a.Command == "/forget" && a.Who == key("leaver").Own() }
-	if !slices.ContainsFunc(s.Acts().Acts(), isForget) {
+	isForget := func(a audit.Entry) bool { return a.Command == "/forget" && a.Who == key("leaver").Own() }
+	if !slices.ContainsFunc(s.AuditLog().Entries(), isForget) {
 		t.Error("the audit log lacks a /forget")
 	}
 	if s.Settings().Get(setting.Forget) != 0 {

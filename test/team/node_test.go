@@ -82,7 +82,7 @@ func (n *node) View(f func(*fsm.State)) {
 func (n *node) Propose(_ context.Context, c fsm.Command) (answer fsm.Answer, _ error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if c.Kind() == fsm.KindBeginAct || c.Kind() == fsm.KindEndAct {
+	if c.Kind() == fsm.KindBeginAuditEntry || c.Kind() == fsm.KindEndAuditEntry {
 		return n.log.Commit(1, c).Answers[0], nil
 	}
 	text := fmt.Sprintf("%T%v", c, c)

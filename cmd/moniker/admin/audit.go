@@ -71,12 +71,12 @@ type auditFilter struct {
 }
 
 func (c *call) runAudit(cmd *cobra.Command, f auditFilter) error {
-	var entries []audit.Act
+	var entries []audit.Entry
 	var now timestamp
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		now = timestamp(s.Clock())
 		by := f.operatorMatcher(s)
-		entries = slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return !by(a) })
+		entries = slices.DeleteFunc(slices.Clone(s.AuditLog().Entries()), func(a audit.Entry) bool { return !by(a) })
 	})
 	if err != nil {
 		return err
@@ -113,13 +113,13 @@ func (c *call) runAudit(cmd *cobra.Command, f auditFilter) error {
 // operatorMatcher returns a predicate that reports whether an audit entry matches --by. The flag accepts the names
 // and keys as the audit table prints them. A nickname matches its latest owner, and also any operator who had that
 // nickname when running the command.
-func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Act) bool {
+func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Entry) bool {
 	if f.by == "" {
-		return func(audit.Act) bool { return true }
+		return func(audit.Entry) bool { return true }
 	}
 	if name, err := nick.Parse(f.by); err == nil {
 		owner := lookupNick(s, name).lastOwner
-		return func(a audit.Act) bool {
+		return func(a audit.Entry) bool {
 			if a.Who == "" {
 				return a.Name == f.by
 			}
@@ -128,7 +128,7 @@ func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Act) bool {
 		}
 	}
 	who, _ := s.Keys().Who(id.Fingerprint(f.by))
-	return func(a audit.Act) bool {
+	return func(a audit.Entry) bool {
 		if a.Who == "" {
 			return a.Name == f.by || formatUID(a.UID) == f.by
 		}
@@ -136,7 +136,7 @@ func (f auditFilter) operatorMatcher(s *fsm.State) func(audit.Act) bool {
 	}
 }
 
-func auditEntryToJSON(a audit.Act) auditEntryJSON {
+func auditEntryToJSON(a audit.Entry) auditEntryJSON {
 	j := auditEntryJSON{
 		Time: timestamp(a.Wall), By: nullString(a.Who), ByNick: nullString(a.Name), Address: nullString(a.Address),
 		Node: a.Node, Command: a.Command, Error: nullString(a.Error),

@@ -56,10 +56,10 @@ func (c *call) beginAudit(ctx context.Context) error {
 // log. A lost node must be removable there too.
 func (c *call) proposeAuditEntry(ctx context.Context) error {
 	level := fsm.QueryLevel(c.node.View)
-	if level < fsm.KindBeginAct.Level() {
+	if level < fsm.KindBeginAuditEntry.Level() {
 		return nil
 	}
-	answer, err := c.submit(ctx, fsm.BeginAct{
+	answer, err := c.submit(ctx, fsm.BeginAuditEntry{
 		Who: c.Who, Address: c.Address, UID: c.UID, User: c.sanitizeForAudit(c.User, omissionMark, audit.MaxName), Command: c.audit.command,
 	})
 	if err == nil {
@@ -87,7 +87,7 @@ func (c *call) endAudit(ctx context.Context, err error) {
 		return
 	}
 	if !c.audit.id.IsZero() {
-		c.node.Propose(ctx, fsm.EndAct{Act: c.audit.id, Result: result}) // if this fails, the audit log shows "no result"
+		c.node.Propose(ctx, fsm.EndAuditEntry{Entry: c.audit.id, Result: result}) // if this fails, the audit log shows "no result"
 	}
 }
 

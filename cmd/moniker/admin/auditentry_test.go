@@ -37,9 +37,9 @@ func newAuditedClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
 func TestEveryMutatingCommandIsAudited(t *testing.T) {
 	forEachCommand(t, func(words []string) {
 		f := newAuditedCluster(t)
-		before, index := len(f.State.Acts().Acts()), f.Index
+		before, index := len(f.State.AuditLog().Entries()), f.Index
 		f.run(0, strings.Join(words, " "))
-		entries := f.State.Acts().Acts()[before:]
+		entries := f.State.AuditLog().Entries()[before:]
 		if !Changes(words) && words[0] != "backup" && !slices.Contains(words, "export") {
 			if f.Index != index {
 				t.Errorf("%q is a query and has changed something", words)
@@ -145,7 +145,7 @@ func TestAuditEntryHasNoResultIfNodeCrashes(t *testing.T) {
 		if got := f.State.Settings().Motd().Text; got != motd || exit != []int{3, 4, 0}[left] {
 			t.Errorf("after %d proposals: exit status %d, the message is %q\n%s", left, exit, got, errs.String())
 		}
-		entries := f.State.Acts().Acts()
+		entries := f.State.AuditLog().Entries()
 		if len(entries) != min(left, 1) || left > 0 && entries[0].Ended {
 			t.Errorf("after %d proposals the record is %+v", left, entries)
 		}
@@ -168,7 +168,7 @@ func TestFailedAuditWriteReturnsNoLeaderError(t *testing.T) {
 		f.proposeErr, f.hang = nil, true
 		expectExactOutput(t, f.run(80, "motd clear"), 3, "", none)
 		f.hang = false
-		if entries := f.State.Acts().Acts(); len(entries) > 0 {
+		if entries := f.State.AuditLog().Entries(); len(entries) > 0 {
 			t.Errorf("the record has %+v", entries)
 		}
 	})
@@ -206,7 +206,7 @@ func TestSecretsAreRedactedFromAuditAndLog(t *testing.T) {
 	}
 	var got []string
 	secrets := []string{token.Text()[len(token.Text())-47:], string(code), code.String(), key}
-	for _, a := range f.State.Acts().Acts() {
+	for _, a := range f.State.AuditLog().Entries() {
 		got = append(got, a.Command)
 		for _, secret := range secrets {
 			if strings.Contains(strings.ToUpper(a.Command+a.Error), strings.ToUpper(secret)) {
@@ -239,7 +239,7 @@ func TestAuditSanitizesAndTruncatesCommands(t *testing.T) {
 		{append(strings.Fields(strings.Repeat("-o json ", 5000)), "motd", "clear"), "motd clear"},
 	} {
 		got := f.runRequest(sshfront.AdminRequest{Args: c.args})
-		entries := f.State.Acts().Acts()
+		entries := f.State.AuditLog().Entries()
 		if got.exit != 0 || len(entries) == 0 || entries[len(entries)-1].Command != c.want || len(c.want) > audit.MaxCommand {
 			t.Errorf("%.50q: exit status %d, recorded as\n%+v, want\n%s", c.args, got.exit, entries[len(entries)-1:], c.want)
 		}

@@ -37,7 +37,7 @@ func TestWatchShowsEveryEventKindNotExplicitlyExcluded(t *testing.T) {
 		turn.RoomJoined, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomForRegistered, turn.RoomForAll,
 		turn.RoomReadOnly, turn.RoomWritable, turn.RoomRetained, turn.Expired, turn.Invited, turn.Uninvited,
 		// changes that `audit` and `node list` already show
-		turn.ActBegun, turn.MotdSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked,
+		turn.AuditEntryBegun, turn.MotdSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked,
 		turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
 	}
 	synctest.Test(t, func(t *testing.T) {

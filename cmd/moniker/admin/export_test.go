@@ -98,7 +98,7 @@ func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
 			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(exportedTexts(t, r)), r.err)
 		}
 	}
-	if acts := f.State.Acts().Acts(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
+	if acts := f.State.AuditLog().Entries(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
 		t.Errorf("the audit has %+v", acts)
 	}
 	if r := f.run(0, "room list -o json"); !strings.Contains(r.out, `"closed":false,"archived":1101,`) {

@@ -123,7 +123,7 @@ func (f *fakeCluster) RaiseLevel(_ context.Context, level uint64, _ id.Identity)
 }
 
 func (f *fakeCluster) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
-	isAudit := c.Kind() == fsm.KindBeginAct || c.Kind() == fsm.KindEndAct
+	isAudit := c.Kind() == fsm.KindBeginAuditEntry || c.Kind() == fsm.KindEndAuditEntry
 	spared := isAudit && f.auditWorks
 	if f.hang && !spared {
 		<-ctx.Done()

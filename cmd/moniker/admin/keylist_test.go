@@ -61,7 +61,7 @@ func (f *fakeCluster) allowlistNotes() (notes []string) {
 }
 
 func (f *fakeCluster) lastAuditedCommand() string {
-	acts := f.State.Acts().Acts()
+	acts := f.State.AuditLog().Entries()
 	return acts[len(acts)-1].Command
 }
 

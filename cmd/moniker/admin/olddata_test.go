@@ -105,8 +105,8 @@ func TestLostNodeCanBeReplacedOnOldData(t *testing.T) {
 		} else {
 			expectOutputContains(t, got, cli.Done)
 		}
-		if audited := len(f.State.Acts().Acts()) > 0; audited != (f.State.Level() >= fsm.KindBeginAct.Level()) {
-			t.Errorf("the audit log has %+v", f.State.Acts().Acts())
+		if audited := len(f.State.AuditLog().Entries()) > 0; audited != (f.State.Level() >= fsm.KindBeginAuditEntry.Level()) {
+			t.Errorf("the audit log has %+v", f.State.AuditLog().Entries())
 		}
 	})
 }
@@ -181,7 +181,7 @@ func TestUpgradeWaitsForAutomaticRaise(t *testing.T) {
 		commands := New(convertingNode{f, time.Now().Add(3 * time.Second)}, f, f.config())
 		var out, errs strings.Builder
 		exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"upgrade"}, Stdout: &out, Stderr: &errs})
-		if acts := f.State.Acts().Acts(); exit != cli.Done || out.String() != want || len(acts) != 1 {
+		if acts := f.State.AuditLog().Entries(); exit != cli.Done || out.String() != want || len(acts) != 1 {
 			t.Errorf("exit status %d, and the audit log has %+v\n%s%s", exit, acts, &out, &errs)
 		}
 	})

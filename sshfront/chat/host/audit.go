@@ -28,14 +28,14 @@ func (a *Attachment) Apply(idempotencyKey string, change chat.Change, done func(
 		a.Propose(idempotencyKey, change.Command, done)
 		return
 	}
-	act := fsm.BeginAct{Who: a.client.who}
+	act := fsm.BeginAuditEntry{Who: a.client.who}
 	if from, ok := gate.AddressOf(a.client.addr); ok {
 		act.Address = from.String()
 	}
 	a.auditor.start(func(ctx context.Context) { done(a.applyAudited(ctx, change, act)) })
 }
 
-func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act fsm.BeginAct) (fsm.Answer, error) {
+func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act fsm.BeginAuditEntry) (fsm.Answer, error) {
 	h := a.client.host
 	recorded, err := h.beginAuditEntry(ctx, act, change.Audit())
 	if err != nil {
@@ -54,14 +54,14 @@ func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act f
 	if !recorded.IsZero() {
 		ctx, cancel := context.WithTimeout(ctx, maxResultWait)
 		defer cancel()
-		_, _ = h.Cluster.Propose(ctx, fsm.EndAct{Act: recorded, Result: result})
+		_, _ = h.Cluster.Propose(ctx, fsm.EndAuditEntry{Entry: recorded, Result: result})
 	}
 	return answer, nil
 }
 
 // beginAuditEntry logs an operator's command and adds it to the audit log. It returns a zero event if the command is
 // empty.
-func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAct, command string) (id.Event, error) {
+func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAuditEntry, command string) (id.Event, error) {
 	if command == "" {
 		return id.Event{}, nil
 	}

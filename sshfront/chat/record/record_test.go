@@ -140,7 +140,7 @@ func expandPlaceholders(want string) string {
 func TestEveryEventKindIsExposedOrExplicitlyExcluded(t *testing.T) {
 	notShown := []turn.Kind{
 		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.SettingSet, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
-		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.ActBegun,
+		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.AuditEntryBegun,
 		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
 		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
 		turn.Expired,

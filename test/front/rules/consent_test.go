@@ -138,8 +138,8 @@ func checkOperatorAccessToPrivateRoomIsAudited(s *fronttest.Fixture) {
 	v := openAndReadHistory(s, "vault")
 	check := func() {
 		s.Helper()
-		var lines []audit.Act
-		s.Cluster.N1.View(func(st *fsm.State) { lines = st.Acts().Acts() })
+		var lines []audit.Entry
+		s.Cluster.N1.View(func(st *fsm.State) { lines = st.AuditLog().Entries() })
 		entered := s.IsAliceInRoom("vault") || len(s.TextsPostedByAlice("vault")) > 0 || strings.Contains(v.Text(), "classified message")
 		audited := len(lines) == 1 && lines[0].Who == testkey.ID("alice") && strings.Contains(lines[0].Command, "#vault")
 		if entered != audited {

@@ -34,8 +34,8 @@ func TestOnlyBackupsFromClustersOwnHistoryAreAccepted(t *testing.T) {
 		RecoverAuditText("recover --from-copy", "old", point.State.Applied(), point.State.Term()),
 	} {
 		s := newBackup("new", 5).State
-		s.RecordAct(audit.Act{Command: record})
-		s.RecordAct(audit.Act{Command: "motd set " + RestoreAuditText(newBackup("other", 5))})
+		s.RecordAuditEntry(audit.Entry{Command: record})
+		s.RecordAuditEntry(audit.Entry{Command: "motd set " + RestoreAuditText(newBackup("other", 5))})
 		for _, c := range []struct {
 			cluster string
 			after   int
@@ -64,7 +64,7 @@ func TestAncestorClusterListSurvivesAuditLogTruncation(t *testing.T) {
 	defer f.Close()
 	for _, cluster := range []string{"first", "second"} {
 		s := newBackup("new", 0).State
-		s.RecordAct(audit.Act{Command: RestoreAuditText(newBackup(cluster, 0))})
+		s.RecordAuditEntry(audit.Entry{Command: RestoreAuditText(newBackup(cluster, 0))})
 		if err := PersistAncestors(f, func(read func(*fsm.State)) { read(s) }); err != nil {
 			t.Fatal(err)
 		}

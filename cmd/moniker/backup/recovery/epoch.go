@@ -82,7 +82,7 @@ func beginEpoch(ctx context.Context, f *datadir.Folder, e epochData, errs io.Wri
 		e.cleared.captureAndClear(state)
 		state.SuspendLogins()
 	}
-	state.RecordAct(newLocalAuditEntry(e.command, r.Name, began))
+	state.RecordAuditEntry(newLocalAuditEntry(e.command, r.Name, began))
 	e.pending.Extend(changes, state)
 	if e.staging == nil {
 		if e.staging, err = f.Replacement(); err != nil {
@@ -112,12 +112,12 @@ func beginEpoch(ctx context.Context, f *datadir.Folder, e epochData, errs io.Wri
 }
 
 // newLocalAuditEntry returns the audit entry for a command that this process ran successfully.
-func newLocalAuditEntry(command, node string, began time.Time) audit.Act {
+func newLocalAuditEntry(command, node string, began time.Time) audit.Entry {
 	line := func(text string, limit int) string {
 		text = safe.Line(text)
 		return strings.ToValidUTF8(text[:min(len(text), limit)], "")
 	}
-	a := audit.Act{Wall: fsmtime.FromTime(began), UID: uint32(os.Geteuid()), Node: node, Command: line(command, audit.MaxCommand), Ended: true}
+	a := audit.Entry{Wall: fsmtime.FromTime(began), UID: uint32(os.Geteuid()), Node: node, Command: line(command, audit.MaxCommand), Ended: true}
 	if u, err := user.Current(); err == nil {
 		a.Name = line(u.Username, audit.MaxName)
 	}
