@@ -42,14 +42,14 @@ func checkArchives(h *History) (found []Finding) {
 
 // archiveVerdict checks the archive reads against the archive writers' actions and the other clients' posts.
 func (h *History) archiveVerdict() ledger.Verdict {
-	l := ledger.Ledger{Acts: slices.Clone(h.Archives.Acts), Looks: h.Archives.Looks}
+	l := ledger.Ledger{Ops: slices.Clone(h.Archives.Ops), Looks: h.Archives.Looks}
 	for _, op := range h.Ops {
 		a := ledger.Op{Span: ledger.Span{To: ledger.Never}, Kind: ledger.Post, Who: string(op.Identity), Place: room, Text: op.Text}
 		if op.Outcome == OK {
 			a.Span, a.Outcome = scribe.SingleIndexSpan(op.Event.Index), ledger.Done
 		}
 		if op.Kind == Post && (op.Outcome == OK || op.Outcome == Unknown) {
-			l.Acts = append(l.Acts, a)
+			l.Ops = append(l.Ops, a)
 		}
 	}
 	return l.Check()
@@ -128,7 +128,7 @@ func (a *archiveWorkload) acceptLoss(n *cluster.Node) {
 
 // hasEnoughActivity reports whether the writers have completed at least one action of every kind.
 func (a *archiveWorkload) hasEnoughActivity() bool {
-	acts := a.recorder.Ledger().Acts
+	acts := a.recorder.Ledger().Ops
 	return !slices.ContainsFunc(ledger.Kinds(), func(k ledger.Kind) bool {
 		return !slices.ContainsFunc(acts, func(a ledger.Op) bool { return a.Kind == k && a.Outcome == ledger.Done })
 	})

@@ -237,7 +237,7 @@ func (h *History) Text() string {
 		fmt.Fprintf(&b, "%5d  %d.%d  %s as %s: %s\n", i, l.ID.Index, l.ID.Sub, l.Identity, l.Nick, l.Text)
 	}
 	b.WriteString("\nthe acts of the writers, between indexes of the log:\n")
-	for _, a := range h.Archives.Acts {
+	for _, a := range h.Archives.Ops {
 		fmt.Fprintf(&b, "%v: %s\n", &a, cmp.Or(a.Outcome, "unknown"))
 	}
 	return b.String()

@@ -119,7 +119,7 @@ func (a *archiveChecker) check() (violations []string) {
 	}
 	a.recorder.UpdateLedger(func(l *ledger.Ledger) { l.Looks = nil }) // drop checked observations, so that later weeks do not get slower
 	maxRecords := 2 * retentionWeeks                                  // allowance for the erasures written by retention
-	for _, op := range l.Acts {
+	for _, op := range l.Ops {
 		if op.To > int64(expired) {
 			maxRecords++
 		}

@@ -176,7 +176,7 @@ func (w *ArchiveWorkload) postInitialMessages(ctx context.Context, conn *command
 	_, ok := w.post(ctx, conn, permanentRoom)
 	r, err := conn.exec(ctx, 0, "send --lines "+permanentRoom[1:], strings.Join(texts, "\n")+"\n")
 	for _, text := range texts {
-		w.ledger.Acts = append(w.ledger.Acts, ledger.Op{
+		w.ledger.Ops = append(w.ledger.Ops, ledger.Op{
 			Span: ledger.Span{From: from, To: w.now()}, Kind: ledger.Post, Outcome: ledger.Done, Who: conn.identity(), Place: permanentRoom, Text: text,
 		})
 	}
@@ -193,7 +193,7 @@ func (w *ArchiveWorkload) execAndRecord(ctx context.Context, a ledger.Op, conn *
 	} else {
 		conn.close()
 	}
-	w.ledger.Acts = append(w.ledger.Acts, a)
+	w.ledger.Ops = append(w.ledger.Ops, a)
 	return a.Outcome == ledger.Done
 }
 
@@ -261,7 +261,7 @@ func (w *ArchiveWorkload) Stop() ledger.Ledger {
 // incomplete.
 func (w *ArchiveWorkload) ReadAll(ctx context.Context) (incomplete []string) {
 	for _, kind := range ledger.Kinds() { // faults may have prevented some kinds of action, so perform them now
-		if !slices.ContainsFunc(w.ledger.Acts, func(a ledger.Op) bool { return a.Kind == kind && a.Outcome == ledger.Done }) {
+		if !slices.ContainsFunc(w.ledger.Ops, func(a ledger.Op) bool { return a.Kind == kind && a.Outcome == ledger.Done }) {
 			w.postAndModify(w.generator.ctx, kind, w.room)
 		}
 	}

@@ -15,7 +15,7 @@ const minRetainedMessages = 50
 // checkArchives checks that the archives retained all accepted messages and exposed no erased ones. It uses the
 // actions of the archive workload and the posts of all other clients.
 func checkArchives(run *record.Run) (kept, erased Finding) {
-	l := ledger.Ledger{Acts: slices.Concat(run.Archives.Acts, postsInRooms(run)), Looks: run.Archives.Looks}
+	l := ledger.Ledger{Ops: slices.Concat(run.Archives.Ops, postsInRooms(run)), Looks: run.Archives.Looks}
 	if len(run.End.History) == 0 { // without the final history, the room of each post is unknown
 		l.Looks = slices.DeleteFunc(slices.Clone(l.Looks), func(l ledger.Observation) bool { return l.Place == "#lobby" })
 	}

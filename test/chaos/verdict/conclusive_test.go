@@ -38,7 +38,7 @@ func TestRunWithTooLittleTrafficIsInconclusive(t *testing.T) {
 
 func TestRunWithoutErasuresLeavesArchiveInvariantsUnchecked(t *testing.T) {
 	r := exampleRun()
-	r.Archives.Acts, r.Archives.Looks[0].Texts = r.Archives.Acts[7:7+minRetainedMessages], r.Archives.Looks[0].Texts[1:]
+	r.Archives.Ops, r.Archives.Looks[0].Texts = r.Archives.Ops[7:7+minRetainedMessages], r.Archives.Looks[0].Texts[1:]
 	if kept, erased := checkArchives(r); !kept.Undecided || !erased.Undecided {
 		t.Errorf("%+v, %+v", kept, erased)
 	}

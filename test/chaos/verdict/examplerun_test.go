@@ -187,7 +187,7 @@ func exampleArchives() record.ArchiveResults {
 	for i := range acts {
 		acts[i].From, acts[i].To, acts[i].Outcome = int64(i+1), int64(i+1), ledger.Done
 	}
-	return record.ArchiveResults{Ledger: ledger.Ledger{Acts: acts, Looks: []ledger.Observation{export}}, ReadAtEnd: true}
+	return record.ArchiveResults{Ledger: ledger.Ledger{Ops: acts, Looks: []ledger.Observation{export}}, ReadAtEnd: true}
 }
 
 // voterConfiguration returns a raft configuration in which all given nodes are voters.

@@ -66,7 +66,7 @@ type version struct {
 // Check verifies every observation against the recorded operations.
 func (l *Ledger) Check() Verdict {
 	v := Verdict{Violations: map[string][]string{}, AcknowledgedOps: map[Kind]int{}}
-	for _, a := range l.Acts {
+	for _, a := range l.Ops {
 		if a.Outcome == Done {
 			v.AcknowledgedOps[a.Kind]++
 		}
@@ -157,7 +157,7 @@ func (v *Verdict) checkMessage(l *Observation, m *message, shown bool) {
 // their versions keyed by text.
 func (l *Ledger) buildMessageHistories() (messages []*message, versions map[string]*version) {
 	versions = map[string]*version{}
-	ops := slices.DeleteFunc(slices.Clone(l.Acts), func(a Op) bool { return a.Outcome == Refused })
+	ops := slices.DeleteFunc(slices.Clone(l.Ops), func(a Op) bool { return a.Outcome == Refused })
 	var removals []*Op
 	for i := range ops {
 		switch a := &ops[i]; {

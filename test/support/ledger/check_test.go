@@ -67,23 +67,23 @@ func TestCheckerDetectsLostDuplicatedAndResurrectedMessages(t *testing.T) {
 		cases[text+" comes back"] = test{[]Observation{newObservation(20, 20, right+text)}, []string{Erased}}
 	}
 	for name, c := range cases {
-		v := (&Ledger{Acts: exampleOps(), Looks: c.looks}).Check()
+		v := (&Ledger{Ops: exampleOps(), Looks: c.looks}).Check()
 		if !slices.Equal(slices.Sorted(maps.Keys(v.Violations)), c.broken) {
 			t.Errorf("%s: found %q, want %q", name, v.Violations, c.broken)
 		}
 	}
 	want := slices.Sorted(slices.Values(append(gone, "old", "newer")))
-	if got := (&Ledger{Acts: exampleOps()}).ErasedTexts(); !slices.Equal(got, want) {
+	if got := (&Ledger{Ops: exampleOps()}).ErasedTexts(); !slices.Equal(got, want) {
 		t.Errorf("erased are %q, want %q", got, want)
 	}
 }
 
 func TestCoverageCheckRequiresObservationsAndErasures(t *testing.T) {
 	complete := []Observation{newObservation(20, 20, "kept new late")}
-	if err := (&Ledger{Acts: exampleOps(), Looks: complete}).Check().RequireCoverage(3, Edit, Forget); err != nil {
+	if err := (&Ledger{Ops: exampleOps(), Looks: complete}).Check().RequireCoverage(3, Edit, Forget); err != nil {
 		t.Error(err)
 	}
-	for name, l := range map[string]Ledger{"looks": {Acts: exampleOps()}, "erasures": {Acts: exampleOps()[:12], Looks: complete}} {
+	for name, l := range map[string]Ledger{"looks": {Ops: exampleOps()}, "erasures": {Ops: exampleOps()[:12], Looks: complete}} {
 		if l.Check().RequireCoverage(3, Edit, Forget) == nil {
 			t.Errorf("a run without %s is enough", name)
 		}

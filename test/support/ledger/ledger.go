@@ -100,12 +100,12 @@ func (o *Observation) mayHaveLost(a *Op) bool {
 
 // Ledger records the operations and observations of a test run.
 type Ledger struct {
-	Acts  []Op
+	Ops   []Op
 	Looks []Observation
 }
 
 // DropAfter rewinds the ledger for a new cluster that continues from the state at the given time. It removes the
 // operations that began after that time. It also removes all observations, because they belong to the old cluster.
 func (l *Ledger) DropAfter(at int64) {
-	l.Acts, l.Looks = slices.DeleteFunc(l.Acts, func(a Op) bool { return a.From > at }), nil
+	l.Ops, l.Looks = slices.DeleteFunc(l.Ops, func(a Op) bool { return a.From > at }), nil
 }

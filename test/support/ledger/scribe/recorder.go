@@ -61,7 +61,7 @@ func (b *Recorder) withLock(fn func()) {
 // Ledger returns a copy of the ledger recorded so far, with the given operations appended.
 func (b *Recorder) Ledger(more ...ledger.Op) (l *ledger.Ledger) {
 	b.withLock(func() {
-		l = &ledger.Ledger{Acts: slices.Concat(b.ledger.Acts, more), Looks: slices.Clone(b.ledger.Looks)}
+		l = &ledger.Ledger{Ops: slices.Concat(b.ledger.Ops, more), Looks: slices.Clone(b.ledger.Looks)}
 	})
 	return l
 }

@@ -195,7 +195,7 @@ func (w *Writer) post() {
 func (w *Writer) propose(op *ledger.Op, cmd fsm.Command) id.Event {
 	op.Span = ledger.Span{From: int64(w.recorder.newest()) + 1, To: ledger.Never}
 	var i int
-	w.recorder.withLock(func() { i, w.recorder.ledger.Acts = len(w.recorder.ledger.Acts), append(w.recorder.ledger.Acts, *op) })
+	w.recorder.withLock(func() { i, w.recorder.ledger.Ops = len(w.recorder.ledger.Ops), append(w.recorder.ledger.Ops, *op) })
 	at, outcome := w.send(cmd)
 	op.Outcome = outcome
 	switch {
@@ -216,7 +216,7 @@ func (w *Writer) propose(op *ledger.Op, cmd fsm.Command) id.Event {
 			}
 		})
 	}
-	w.recorder.withLock(func() { w.recorder.ledger.Acts[i] = *op })
+	w.recorder.withLock(func() { w.recorder.ledger.Ops[i] = *op })
 	return at
 }
 
