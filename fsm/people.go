@@ -48,7 +48,7 @@ func (c SetOwn) run(t *tx) Answer {
 	case !known || d.Level > t.meta.level || c.Name == profile.Push:
 		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "nothing of this name can be set"}}
 	case !d.Fits(c.Value):
-		return Answer{Code: TooLong, Refusal: &Refusal{Limit: d.Most}}
+		return Answer{Code: TooLong, Refusal: &Refusal{Limit: d.Max}}
 	case !d.Allows(c.Value):
 		return Answer{Code: BadValue, Refusal: &Refusal{Reason: string(c.Name) + " cannot be this"}}
 	case c.Value != "" && t.isUserDataFull():

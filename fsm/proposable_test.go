@@ -30,7 +30,7 @@ func TestWhatEachLevelMayProposeIsStable(t *testing.T) {
 		}
 	}
 	for _, d := range profile.Definitions() {
-		text := fmt.Sprintf("preference %s, token %t, length %d", d.Name, d.Token, d.Most)
+		text := fmt.Sprintf("preference %s, token %t, length %d", d.Name, d.Token, d.Max)
 		lines = append(lines, goldenLine{requiredLevel(SetOwn{Name: d.Name}), text})
 		for _, word := range d.Words {
 			var set Command = SetOwn{Name: d.Name, Value: word}

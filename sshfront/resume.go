@@ -65,7 +65,7 @@ func (h *channel) appendResumeState(chunk []byte) bool {
 	if h.started || h.stateErr != nil {
 		return false
 	}
-	if n := int64(len(chunk)); h.conn.resumeStateBytes.Add(n) > resume.MostState {
+	if n := int64(len(chunk)); h.conn.resumeStateBytes.Add(n) > resume.MaxStateBytes {
 		h.conn.resumeStateBytes.Add(-n)
 		return false
 	}

@@ -50,7 +50,7 @@ const (
 const MaxValue = 1 << 10
 
 // Definition describes the values that a preference accepts. If the Words field lists choices, the value must be one
-// of those choices. Otherwise the value is free text, and the Most field is its maximum length in characters. If the
+// of those choices. Otherwise the value is free text, and the Max field is its maximum length in characters. If the
 // Token flag is set, the value names a time zone or theme, and may contain only the characters of such names. The
 // proposing node checks that the zone or theme exists.
 type Definition struct {
@@ -58,7 +58,7 @@ type Definition struct {
 	Default string
 	Words   []string
 	Token   bool
-	Most    int64
+	Max     int64
 	Level   uint64 // the feature level that introduced the preference; zero means the first level
 }
 
@@ -66,20 +66,20 @@ var definitions = []Definition{
 	{Name: Bell, Default: Mentions, Words: []string{On, Mentions, Off}},
 	{Name: Joins, Default: On, Words: []string{On, Off}},
 	{Name: Clock, Default: On, Words: []string{On, Seconds, Off}},
-	{Name: Zone, Token: true, Most: 64},
+	{Name: Zone, Token: true, Max: 64},
 	{Name: Lang, Words: []string{"en", "zh"}, Level: 2},
 	{Name: Colour, Default: On, Words: []string{On, Off}},
-	{Name: Theme, Default: "auto", Token: true, Most: 16},
+	{Name: Theme, Default: "auto", Token: true, Max: 16},
 	{Name: Markdown, Default: On, Words: []string{On, Off}},
 	{Name: Emoji, Default: On, Words: []string{On, Off}},
-	{Name: Keywords, Most: 200, Level: 3},
+	{Name: Keywords, Max: 200, Level: 3},
 	{Name: Desktop, Default: Off, Words: []string{On, Off, OSC9, OSC99, OSC777}, Level: 3},
 	{Name: Preview, Default: Off, Words: []string{On, Off}, Level: 3},
 	{Name: Title, Default: Off, Words: []string{On, Off}, Level: 3},
 	{Name: Push, Default: Off, Words: []string{On, Text, Off}, Level: 5},
 	{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
-	{Name: Pronouns, Most: 30},
-	{Name: Bio, Most: 200},
+	{Name: Pronouns, Max: 30},
+	{Name: Bio, Max: 200},
 }
 
 // Definitions returns the definitions of all preferences, in display order.
@@ -114,7 +114,7 @@ func findDefinition(name Name) (Definition, bool) {
 
 // Fits reports whether a value is within the preference's length limit.
 func (d Definition) Fits(value string) bool {
-	return len(value) <= MaxValue && (d.Most == 0 || int64(utf8.RuneCountInString(value)) <= d.Most)
+	return len(value) <= MaxValue && (d.Max == 0 || int64(utf8.RuneCountInString(value)) <= d.Max)
 }
 
 // Allows reports whether a value is valid for the preference. The empty value is always valid.

@@ -43,8 +43,8 @@ func TestPreferencesAcceptOnlyValidValues(t *testing.T) {
 		if !d.Allows(d.Default) {
 			t.Errorf("%s is usually %q, which it may not be", name, d.Default)
 		}
-		if d.Most*4 > MaxValue {
-			t.Errorf("%d characters of %s do not fit into %d bytes", d.Most, name, MaxValue)
+		if d.Max*4 > MaxValue {
+			t.Errorf("%d characters of %s do not fit into %d bytes", d.Max, name, MaxValue)
 		}
 	}
 	if _, ok := Define("volume"); ok {

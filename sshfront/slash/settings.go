@@ -123,7 +123,7 @@ func parseSettingValue(c Call, d profile.Definition, typed string) (value, errTe
 		return name, ""
 	}
 	if !d.Fits(typed) {
-		return "", texts.ExplainTooLong(d.Name, utf8.RuneCountInString(typed), int(d.Most)).In(c.Lang)
+		return "", texts.ExplainTooLong(d.Name, utf8.RuneCountInString(typed), int(d.Max)).In(c.Lang)
 	}
 	if d.Name == profile.Keywords {
 		return parseKeywords(c, typed)
@@ -193,7 +193,7 @@ func explainSetting(c Call, d profile.Definition) string {
 	case d.Name == profile.Keywords:
 		return current + c.wrapText(c.Lang.Text("To replace them: /set keywords WORD WORD, with at most %s. To remove them: /set keywords -", lang.Count(maxKeywords, "keyword")))
 	case len(list) == 0:
-		return current + c.wrapText(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, texts.FormatCount(int(d.Most)), d.Name))
+		return current + c.wrapText(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, texts.FormatCount(int(d.Max)), d.Name))
 	}
 	var others []string
 	for _, value := range list {

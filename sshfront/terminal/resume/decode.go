@@ -26,8 +26,8 @@ func Decode(data []byte) (State, error) {
 	switch {
 	case len(data) == 0:
 		return s, nil
-	case len(data) > MostState:
-		return s, fmt.Errorf("the state has more than %d bytes", MostState)
+	case len(data) > MaxStateBytes:
+		return s, fmt.Errorf("the state has more than %d bytes", MaxStateBytes)
 	case !utf8.Valid(data): // encoding/json would replace each invalid byte with three, in several copies
 		return s, errors.New("the state is not UTF-8")
 	case countValues(data) > maxValues:

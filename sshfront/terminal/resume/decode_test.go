@@ -74,7 +74,7 @@ func oversizedStates() []string {
 		`{"live":{"latest":` + jsonArray(`""`, maxRows+1) + `}}`,
 		`{"history":` + jsonArray(`""`, maxRows+1) + `}`,
 		`{"trouble":` + name + `}`,
-		`{"later":"` + strings.Repeat("a", MostState) + `"}`,
+		`{"later":"` + strings.Repeat("a", MaxStateBytes) + `"}`,
 	}
 }
 
@@ -97,7 +97,7 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add([]byte(`{"later":}`), []byte(`{"a":`), uint16(9), uint32(100_000))
 	// The fuzzer makes short inputs, so the target repeats a piece of them.
 	f.Fuzz(func(t *testing.T, frame, piece []byte, at uint16, times uint32) {
-		n := int(times) % (MostState/max(len(piece), 1) + 2)
+		n := int(times) % (MaxStateBytes/max(len(piece), 1) + 2)
 		data := slices.Insert(slices.Clone(frame), min(int(at), len(frame)), slices.Repeat(piece, n)...)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

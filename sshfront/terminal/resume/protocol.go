@@ -23,9 +23,9 @@ const (
 const AccountRequest = "account@moniker"
 
 const (
-	// MostState is the maximum size of a JSON-encoded State. It is also the maximum amount of state that a node
+	// MaxStateBytes is the maximum size of a JSON-encoded State. It is also the maximum amount of state that a node
 	// buffers per connection.
-	MostState = 1 << 20
+	MaxStateBytes = 1 << 20
 
 	stateChunkSize = 16 << 10 // max bytes of State per request
 	maxFrame       = 8 << 20
