@@ -20,7 +20,7 @@ import (
 // enroller makes a node a member of a cluster, by bootstrapping or joining one.
 type enroller struct {
 	config     config.Config
-	dir        *datadir.Folder
+	dir        *datadir.Directory
 	prevRecord datadir.Record // the node record (node.json) saved by the previous start
 	network    *boundNetwork
 	secret     config.SharedSecret

@@ -26,7 +26,7 @@ import (
 // newNode opens the Raft store and creates the node. It marks the store as created, both in p.record and in the data
 // directory. A later start then fails if the store has disappeared.
 func newNode(p *nodeDeps) (*cluster.Node, error) {
-	disk, err := store.Open(p.folder.Dir(), p.record.Cluster+"/"+p.record.Node, !p.record.Initialised, p.log.Named("snapshots"))
+	disk, err := store.Open(p.dataDir.Dir(), p.record.Cluster+"/"+p.record.Node, !p.record.Initialised, p.log.Named("snapshots"))
 	if err != nil {
 		return nil, err
 	}
@@ -35,12 +35,12 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	messages, err := recovery.OpenArchive(p.folder, p.record, p.log.Named("archive"))
+	messages, err := recovery.OpenArchive(p.dataDir, p.record, p.log.Named("archive"))
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
 	messages.Free = func(dir string) int64 { return resources.MeasureDisk(dir).ForArchive() }
-	dir := p.folder.Dir()
+	dir := p.dataDir.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
@@ -52,7 +52,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 				Denied: removed, Stranger: unknownPeer,
 			})
 		},
-		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.folder.SetCA,
+		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.dataDir.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: randomUint64, Logger: p.log,
 		Space:     func() store.Space { return resources.MeasureDataDirDisk(dir, resources.MeasureDisk) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "time to commit and apply a command of this node"),
@@ -67,7 +67,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	monitor.AddNodeMetrics(p.metrics, n, dir, p.record.Cluster, buildVersion())
 	if !p.record.Initialised {
 		p.record.Initialised = true
-		if err := p.folder.SetRecord(p.record); err != nil {
+		if err := p.dataDir.SetRecord(p.record); err != nil {
 			return nil, closeUnstartedNode(n, err)
 		}
 	}
@@ -78,7 +78,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 func newBackupService(p nodeDeps, node *cluster.Node) nodebackup.Service {
 	p.metrics.Add(func() []monitor.Metric { return monitor.BackupMetrics(p.backupStats.Values()) })
 	return nodebackup.New(node, nodebackup.Config{
-		DataDir: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
+		DataDir: p.dataDir, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
 	})
 }
 
@@ -104,7 +104,7 @@ func persistFeatureLevel(ctx context.Context, node *cluster.Node, p nodeDeps) {
 			continue
 		}
 		p.record.Level = level
-		if err := p.folder.SetRecord(p.record); err != nil {
+		if err := p.dataDir.SetRecord(p.record); err != nil {
 			p.log.Error("cannot write the feature level to "+datadir.RecordFile, "error", err)
 		}
 	}
@@ -122,14 +122,14 @@ func saveAncestorClusters(ctx context.Context, node *cluster.Node, p nodeDeps) {
 	if !waitForClose(ctx, node.Ready()) {
 		return
 	}
-	if err := backupset.PersistAncestors(p.folder, node.View); err != nil {
+	if err := backupset.PersistAncestors(p.dataDir, node.View); err != nil {
 		p.log.Warn("cannot record from which clusters this one was restored", "error", err)
 	}
 }
 
 // installHostKeys persists new SSH host keys, starts serving them and logs the change.
 func (d nodeDeps) installHostKeys(host cluster.HostKeys) error {
-	if err := d.folder.SetKeys(datadir.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
+	if err := d.dataDir.SetKeys(datadir.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
 	if err := d.hostKeys.Set(host); err != nil {

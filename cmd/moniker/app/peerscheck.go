@@ -90,7 +90,7 @@ func (c peersCheck) peersInOtherClusters(ctx context.Context) []string {
 func (c peersCheck) refusal(others []string) error {
 	name := c.deps.record.Name
 	return cmdio.UsageError(
-		fmt.Sprintf("%s has a cluster of its own in %s, and --peers names another cluster at %s.", name, cli.Path(c.deps.folder.Dir()), strings.Join(others, ", ")),
+		fmt.Sprintf("%s has a cluster of its own in %s, and --peers names another cluster at %s.", name, cli.Path(c.deps.dataDir.Dir()), strings.Join(others, ", ")),
 		fmt.Sprintf("Two clusters cannot be merged. To join the other one, start %s with an empty data directory.\n"+
 			"If %[1]s has the chat that you want to keep, stop the other nodes, start %[1]s, and give them empty data directories.\n"+
 			"To keep both chats apart, start %[1]s with --peers off --secret off.", name))

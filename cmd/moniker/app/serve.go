@@ -32,7 +32,7 @@ import (
 
 // nodeDeps holds the dependencies of a node. Serve sets up all of them before it creates the node.
 type nodeDeps struct {
-	folder          *datadir.Folder
+	dataDir         *datadir.Directory
 	record          datadir.Record
 	keys            datadir.Keys
 	network         transport.Network // network between nodes; its Listen method returns the already open --peer listener
@@ -104,7 +104,7 @@ func serve(ctx context.Context, c config.Config) (err error) {
 
 // serveDataDir runs the node in the open data directory f. prev is the record from the previous start, and r is the
 // record for this start.
-func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev, r datadir.Record, out *nodelog.Reporter) error {
+func serveDataDir(ctx context.Context, c config.Config, f *datadir.Directory, prev, r datadir.Record, out *nodelog.Reporter) error {
 	secret, err := c.LoadSecret(r, out.Log)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev,
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := nodeDeps{
-		folder: f, network: network, clock: clock, secret: secret, metrics: monitor.NewExporter(), hostKeys: datadir.NewHostKeySigners(),
+		dataDir: f, network: network, clock: clock, secret: secret, metrics: monitor.NewExporter(), hostKeys: datadir.NewHostKeySigners(),
 		pushToken: c.LoadPushToken(r, out.Log), pushTransport: newPushTransport(net.DefaultResolver), out: out, log: out.Log,
 		backupStats: backupset.NewStats(f, clock.Now),
 	}
@@ -169,7 +169,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Folder, prev,
 
 // markDirIfRemoved creates a marker file in the data directory if err reports that the node was removed from its
 // cluster. The demo checks for this file. The returned error includes err.
-func markDirIfRemoved(f *datadir.Folder, err error) error {
+func markDirIfRemoved(f *datadir.Directory, err error) error {
 	if errors.Is(err, cluster.ErrRemoved) {
 		return errors.Join(err, f.Write(datadir.RemovedFile, nil))
 	}
@@ -209,7 +209,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Token.Fingerprint(),
 		Repairer: node.Archive(), Spool: backups.CreateSpool,
-		Ancestors: func() []string { return backupset.LoadAncestors(p.folder) },
+		Ancestors: func() []string { return backupset.LoadAncestors(p.dataDir) },
 	})
 	front, err := newSSHServer(p, node, commands)
 	if err != nil {
@@ -218,7 +218,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	p.metrics.Handle("/", monitor.StatusPage(node, p.clock.Boot))
 	p.metrics.Handle("/healthz", monitor.LivenessHandler(node))
 	p.metrics.Handle("/readyz", monitor.ReadinessHandler(node, sshCtx.Done()))
-	local, err := socket.Listen(p.folder)
+	local, err := socket.Listen(p.dataDir)
 	if err != nil {
 		return closeUnstartedNode(node, err)
 	}
@@ -340,7 +340,7 @@ func closeUnstartedNode(node *cluster.Node, cause error) error {
 // or any key, the last line has the command that changes that.
 func announceReady(p nodeDeps, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
-	command := adminclient.CommandFor(p.folder.Dir())
+	command := adminclient.CommandFor(p.dataDir.Dir())
 	advice := fsm.Query(node.View, func(s *fsm.State) []string { return accesstext.Advice(s, command) })
 	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
 	if node.IsOnlyMember() && p.record.Peers == "" {

@@ -214,7 +214,7 @@ func TestJoinErrorDistinguishesRejectedFromMistypedToken(t *testing.T) {
 	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
-func newTestEnroller(c config.Config, f *datadir.Folder) enroller {
+func newTestEnroller(c config.Config, f *datadir.Directory) enroller {
 	return enroller{config: c, dir: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standbyNode)}
 }
 

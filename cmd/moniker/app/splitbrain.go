@@ -28,7 +28,7 @@ const (
 // checkNoExistingCluster listens on the peer address before the node bootstraps a cluster, and returns an error if an
 // existing cluster dials the address. It saves the failure in the data directory so that later starts fail too.
 // Otherwise a node in a restart loop would pass the check as soon as the other nodes happen to be down.
-func checkNoExistingCluster(ctx context.Context, c config.Config, f *datadir.Folder, r datadir.Record, network *boundNetwork, out *nodelog.Reporter) error {
+func checkNoExistingCluster(ctx context.Context, c config.Config, f *datadir.Directory, r datadir.Record, network *boundNetwork, out *nodelog.Reporter) error {
 	reason, refused, err := f.Read(datadir.InitRefusedFile)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func checkNoExistingCluster(ctx context.Context, c config.Config, f *datadir.Fol
 }
 
 // initRefusedError returns the error for a refused --init. Its exit status prevents systemd from restarting the node.
-func initRefusedError(f *datadir.Folder, r datadir.Record, reason string) error {
+func initRefusedError(f *datadir.Directory, r datadir.Record, reason string) error {
 	return cmdio.UsageError("--init does not create a second cluster: "+reason+".", fmt.Sprintf(
 		"If %s belongs to that cluster, its data directory is lost or not mounted. If it is lost, run on another node:\n"+
 			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
@@ -87,7 +87,7 @@ func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joi
 	}
 	j.standalone = !p.record.Initialised
 	if p.record.Initialised {
-		stored, damage, err := recovery.ReadStoppedNode(ctx, p.folder.Dir(), p.record, io.Discard)
+		stored, damage, err := recovery.ReadStoppedNode(ctx, p.dataDir.Dir(), p.record, io.Discard)
 		j.standalone = err == nil && damage == "" && stored.NeverJoined // damage or a read error is reported later by newNode
 	}
 	if !j.standalone {
@@ -138,7 +138,7 @@ func (j *joinTargetCheck) checkClusterID(addr, other string, isOnlyMember func()
 	case j.standalone && isOnlyMember():
 		return cmdio.UsageError(
 			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.",
-				p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
+				p.record.Name, other, addr, cli.Path(p.dataDir.Dir()), p.record.Cluster),
 			"To join, start with an empty data directory. The data of this node's own cluster is not carried over.\nTo keep the two clusters apart, leave --join out.")
 	default:
 		p.log.Warn("--join is ignored, because it names a node of another cluster. This node stays in its own: 'moniker admin status' shows whether a node's address is taken",

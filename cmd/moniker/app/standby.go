@@ -73,7 +73,7 @@ func (s *standbyNode) Awaits() string {
 
 // serveWhileEnrolling calls enroll and returns its error. Meanwhile it serves the admin socket and health probes, and
 // notifies systemd. It closes metricsListener, which may be nil.
-func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *datadir.Folder, metricsListener net.Listener, enroll func() error) error {
+func (s *standbyNode) serveWhileEnrolling(ctx context.Context, f *datadir.Directory, metricsListener net.Listener, enroll func() error) error {
 	local, err := socket.Listen(f)
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ func Run(ctx context.Context, c Config) error {
 // demo is a running demo.
 type demo struct {
 	Config
-	dataDir   *datadir.Folder
+	dataDir   *datadir.Directory
 	plan      plan
 	nodes     []*process // indexed like plan.Nodes; an element is nil until its node is started
 	startedAt time.Time

@@ -52,7 +52,7 @@ func (p plan) names() []string {
 
 // makePlan loads or creates the plan in the data directory, applies c to it, checks that every port is free and saves
 // the plan.
-func makePlan(c Config, f *datadir.Folder) (plan, error) {
+func makePlan(c Config, f *datadir.Directory) (plan, error) {
 	var p plan
 	data, ok, err := f.Read(planFile)
 	if err != nil {
@@ -88,7 +88,7 @@ func makePlan(c Config, f *datadir.Folder) (plan, error) {
 }
 
 // members returns the nodes that were not removed. Removed nodes need no ports.
-func (p plan) members(f *datadir.Folder) []nodeSpec {
+func (p plan) members(f *datadir.Directory) []nodeSpec {
 	return slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodeSpec) bool { return hasRemovedMarker(f.Path(n.Name)) })
 }
 
@@ -120,7 +120,7 @@ func (p plan) suggestSSHPort() int {
 // checkNoConflictingFiles returns an error if a directory that has no demo.json contains files that a demo would
 // overwrite. Such files cannot be left over from an earlier demo, because a demo writes demo.json before its other
 // files.
-func checkNoConflictingFiles(f *datadir.Folder) error {
+func checkNoConflictingFiles(f *datadir.Directory) error {
 	for _, name := range []string{configFile, hostsFile, keysDir, datadir.RecordFile} {
 		if _, err := os.Lstat(f.Path(name)); err == nil {
 			return cli.Failf("Nothing was changed. Use another directory: --dir OTHER",
@@ -146,7 +146,7 @@ func (p plan) validate() error {
 // assignNodesAndPorts extends the plan to the number of nodes that c requests and assigns their ports. A node whose
 // peer port is no longer free gets a new port. If nodes know only outdated ports for each other, they reconnect
 // through the --join flag (see demo.launch).
-func (p *plan) assignNodesAndPorts(c Config, f *datadir.Folder) error {
+func (p *plan) assignNodesAndPorts(c Config, f *datadir.Directory) error {
 	want := c.Nodes
 	if want == 0 {
 		want = max(len(p.Nodes), defaultNodes)

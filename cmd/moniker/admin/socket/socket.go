@@ -74,7 +74,7 @@ func encodeCall(c Call) ([]byte, error) {
 
 // Listen creates the admin socket in a data directory and writes its path to datadir.SocketFile. If the path would be
 // too long for the OS, Listen creates the socket in a new temporary directory, which Close removes.
-func Listen(f *datadir.Folder) (net.Listener, error) {
+func Listen(f *datadir.Directory) (net.Listener, error) {
 	path, err := filepath.Abs(f.Path(datadir.SocketName))
 	if err != nil {
 		return nil, err

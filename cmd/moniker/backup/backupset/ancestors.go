@@ -53,14 +53,14 @@ func (a Ancestors) MergeAuditLog(s *fsm.State) Ancestors {
 
 // LoadAncestors returns the ancestors stored in a data directory. It treats an unreadable file as empty, which at worst causes
 // a valid backup to be rejected.
-func LoadAncestors(f *datadir.Folder) Ancestors {
+func LoadAncestors(f *datadir.Directory) Ancestors {
 	text, _, _ := f.Read(ancestorsFile)
 	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(l string) bool { return !auditTextPattern.MatchString(l) })
 }
 
 // PersistAncestors reads the cluster's ancestors from the audit log and adds them to the ancestors file in the node's data
 // directory.
-func PersistAncestors(f *datadir.Folder, view func(func(*fsm.State))) error {
+func PersistAncestors(f *datadir.Directory, view func(func(*fsm.State))) error {
 	known := LoadAncestors(f)
 	all := fsm.Query(view, func(s *fsm.State) Ancestors { return known.MergeAuditLog(s) })
 	if len(all) == len(known) {

@@ -16,7 +16,7 @@ const maxClockSkew = time.Hour
 // Stats tracks the time of the latest successful backup, the number of failed backups, and why the schedule fails.
 // Only the time is persisted in the node's data directory. Stats is safe for concurrent use.
 type Stats struct {
-	dataDir  *datadir.Folder
+	dataDir  *datadir.Directory
 	now      func() time.Time
 	last     atomic.Int64 // Unix time of the latest successful backup
 	failures atomic.Int64
@@ -31,7 +31,7 @@ type scheduleFailure struct {
 }
 
 // NewStats returns a Stats that is initialized with the last backup time stored in the data directory.
-func NewStats(f *datadir.Folder, now func() time.Time) *Stats {
+func NewStats(f *datadir.Directory, now func() time.Time) *Stats {
 	t := &Stats{dataDir: f, now: now}
 	text, _, _ := f.Read(datadir.LastBackupFile) // errors are ignored, because only a metric depends on the file
 	if last, err := time.Parse(time.RFC3339, strings.TrimSpace(string(text))); err == nil {

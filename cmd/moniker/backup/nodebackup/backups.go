@@ -31,7 +31,7 @@ const ( // quorumTimeout is how long a scheduled backup waits for a quorum, so t
 
 // Config describes the node whose backups are made.
 type Config struct {
-	DataDir *datadir.Folder
+	DataDir *datadir.Directory
 	Record  datadir.Record
 	Release string // release version to write to the header of each backup
 	Now     func() time.Time

@@ -14,7 +14,7 @@ func (b Service) CreateSpool() (backup.Spool, error) {
 }
 
 // newGuardedSpool creates a temporary file in the data directory. A write fails if check returns an error.
-func newGuardedSpool(f *datadir.Folder, check func() error) (backup.Spool, error) {
+func newGuardedSpool(f *datadir.Directory, check func() error) (backup.Spool, error) {
 	file, err := f.Spool()
 	return guardedSpool{file, check}, err
 }

@@ -28,7 +28,7 @@ func archiveOwner(r datadir.Record) string { return cmp.Or(r.ArchiveOwner, r.Clu
 
 // OpenArchive opens the archive in the data directory f, and applies any changes left pending by a restore or
 // recovery.
-func OpenArchive(f *datadir.Folder, r datadir.Record, log hclog.Logger) (*archive.DB, error) {
+func OpenArchive(f *datadir.Directory, r datadir.Record, log hclog.Logger) (*archive.DB, error) {
 	db, err := archive.Open(f.Dir(), archiveOwner(r), match.Searchable, log)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func OpenArchive(f *datadir.Folder, r datadir.Record, log hclog.Logger) (*archiv
 
 // openArchiveToInspect opens the archive read-only. It opens it for writing only if the archive cannot be read before an
 // interrupted recovery is finished, or before it is migrated.
-func openArchiveToInspect(f *datadir.Folder, r datadir.Record) (*archive.DB, error) {
+func openArchiveToInspect(f *datadir.Directory, r datadir.Record) (*archive.DB, error) {
 	if _, err := os.Lstat(f.Path(pendingChangesFile)); errors.Is(err, fs.ErrNotExist) {
 		db, err := archive.OpenReadOnly(f.Dir(), archiveOwner(r), match.Searchable)
 		if !errors.Is(err, archive.ErrNeedsWrite) {
@@ -51,7 +51,7 @@ func openArchiveToInspect(f *datadir.Folder, r datadir.Record) (*archive.DB, err
 	return OpenArchive(f, r, hclog.NewNullLogger())
 }
 
-func writePendingChanges(f *datadir.Folder, q cluster.Sequel) error {
+func writePendingChanges(f *datadir.Directory, q cluster.Sequel) error {
 	var e wire.Encoder
 	q.Code(e.Coder())
 	return f.Write(pendingChangesFile, e.Bytes())
@@ -59,7 +59,7 @@ func writePendingChanges(f *datadir.Folder, q cluster.Sequel) error {
 
 // applyPendingChanges writes the contents of pendingChangesFile to the archive and deletes the file. It is safe to
 // repeat after a crash.
-func applyPendingChanges(f *datadir.Folder, db cluster.ArchiveStore) error {
+func applyPendingChanges(f *datadir.Directory, db cluster.ArchiveStore) error {
 	data, err := os.ReadFile(f.Path(pendingChangesFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

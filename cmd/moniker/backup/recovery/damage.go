@@ -50,7 +50,7 @@ func damageWarning(damage string, stored cluster.Remains) string {
 
 // stageDamagedFiles returns a staging directory that holds the current raft.db and snapshots in a subdirectory, so
 // that they outlive their replacement. kept is the path that the subdirectory has afterwards.
-func stageDamagedFiles(f *datadir.Folder, r datadir.Record) (staging *datadir.Folder, kept string, err error) {
+func stageDamagedFiles(f *datadir.Directory, r datadir.Record) (staging *datadir.Directory, kept string, err error) {
 	if staging, err = f.Replacement(); err != nil {
 		return nil, "", err
 	}

@@ -37,7 +37,7 @@ type epochData struct {
 	pending  cluster.Sequel // changes that bring the archive up to date with the state
 	hostKeys cluster.HostKeys
 	command  string             // the command to record in the audit log
-	staging  *datadir.Folder    // staging directory for the new files; nil if not created yet
+	staging  *datadir.Directory // staging directory for the new files; nil if not created yet
 	cleared  *retentionCommands // if not nil, the state is outdated: logins are suspended, and its retention periods are cleared and saved here
 	erased   archival.Batch     // deletions and erasures in the archive that are newer than the state
 }
@@ -46,7 +46,7 @@ type epochData struct {
 // old cluster. The new cluster has its own CA, so it rejects the old cluster's nodes. The new files are verified by
 // reading them back, and then replace the old files atomically. Gaps in the archive remain until an operator
 // backfills them or accepts the loss.
-func beginEpoch(ctx context.Context, f *datadir.Folder, e epochData, errs io.Writer) error {
+func beginEpoch(ctx context.Context, f *datadir.Directory, e epochData, errs io.Writer) error {
 	began := time.Now()
 	r := e.record
 	state := e.state
@@ -125,7 +125,7 @@ func newLocalAuditEntry(command, node string, began time.Time) audit.Entry {
 }
 
 // writeEpoch writes the files of a new cluster, and verifies them by reading them back as a starting node would.
-func writeEpoch(files *datadir.Folder, r datadir.Record, keys datadir.Keys, state *fsm.State) error {
+func writeEpoch(files *datadir.Directory, r datadir.Record, keys datadir.Keys, state *fsm.State) error {
 	if err := cluster.WriteStore(files.Dir(), state); err != nil {
 		return err
 	}

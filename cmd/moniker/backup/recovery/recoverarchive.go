@@ -20,7 +20,7 @@ import (
 // inspectArchive checks the archive of a stopped node, and estimates how many messages a recovery would preserve. It
 // returns a warning if messages are missing from both the archive and the Raft log, or if the recovery would erase
 // messages.
-func inspectArchive(ctx context.Context, f *datadir.Folder, r datadir.Record, stored cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
+func inspectArchive(ctx context.Context, f *datadir.Directory, r datadir.Record, stored cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
 	if !stored.State.HasArchive() {
 		return "", 0, nil
 	}
@@ -68,7 +68,7 @@ func inspectArchive(ctx context.Context, f *datadir.Folder, r datadir.Record, st
 
 // readNewerArchiveChanges returns the changes in the archive that are newer than the node's state. It repairs the
 // archive if necessary.
-func readNewerArchiveChanges(ctx context.Context, f *datadir.Folder, r datadir.Record, stored cluster.Remains) (later cluster.LaterChanges, err error) {
+func readNewerArchiveChanges(ctx context.Context, f *datadir.Directory, r datadir.Record, stored cluster.Remains) (later cluster.LaterChanges, err error) {
 	if !stored.State.HasArchive() {
 		return later, nil
 	}

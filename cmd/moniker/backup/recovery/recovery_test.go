@@ -25,7 +25,7 @@ import (
 )
 
 // openDataDir opens an empty data directory until the test ends.
-func openDataDir(t *testing.T) *datadir.Folder {
+func openDataDir(t *testing.T) *datadir.Directory {
 	t.Helper()
 	f, err := datadir.Open(t.TempDir(), datadir.Node)
 	if err != nil {

@@ -145,7 +145,7 @@ type archiveRestorer struct {
 	record datadir.Record
 
 	buffered         archival.Batch
-	dataDir, staging *datadir.Folder // the data directory and its staging subdirectory; nil until the first write
+	dataDir, staging *datadir.Directory // the data directory and its staging subdirectory; nil until the first write
 	db               *archive.DB
 }
 

@@ -56,16 +56,16 @@ const (
 	Demo Kind = "demo"
 )
 
-// Folder is an open data directory. Its methods may be called from any goroutine, but two writes of the same file
+// Directory is an open data directory. Its methods may be called from any goroutine, but two writes of the same file
 // must not overlap.
-type Folder struct {
+type Directory struct {
 	dir  string
 	lock *os.File
 }
 
 // Open creates dir if necessary, locks it and writes the pid of this process. It fails immediately if another process
 // has the directory open, or if the directory belongs to another user.
-func Open(dir string, kind Kind) (*Folder, error) {
+func Open(dir string, kind Kind) (*Directory, error) {
 	command := map[Kind]string{Node: "serve", Demo: "demo"}[kind]
 	if err := CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func Open(dir string, kind Kind) (*Folder, error) {
 		}
 		return nil, inUseError(dir, detectKind(dir, kind))
 	}
-	f := &Folder{dir: dir, lock: lock}
+	f := &Directory{dir: dir, lock: lock}
 	err = f.installCommittedFiles()
 	if err == nil {
 		err = f.secureAndClean()
@@ -106,7 +106,7 @@ func Open(dir string, kind Kind) (*Folder, error) {
 // secureAndClean restricts the directory and its files to their owner, because a user may have created or copied them
 // with wider permissions. It also deletes leftover temporary files. It does not touch a directory that is shared with
 // other content, such as /tmp.
-func (f *Folder) secureAndClean() error {
+func (f *Directory) secureAndClean() error {
 	info, err := os.Stat(f.dir)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (f *Folder) secureAndClean() error {
 }
 
 // isUnrelatedSubdir reports whether e is a subdirectory that moniker did not create.
-func (f *Folder) isUnrelatedSubdir(e fs.DirEntry) bool {
+func (f *Directory) isUnrelatedSubdir(e fs.DirEntry) bool {
 	if !e.IsDir() || slices.Contains([]string{"snapshots", "keys", "lost+found", stagingDir}, e.Name()) {
 		return false
 	}
@@ -177,13 +177,15 @@ func inUseError(dir string, kind Kind) error {
 }
 
 // Dir returns the path that was given to Open.
-func (f *Folder) Dir() string { return f.dir }
+func (f *Directory) Dir() string { return f.dir }
 
 // Path returns the path of a file in the data directory.
-func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
+func (f *Directory) Path(name string) string { return filepath.Join(f.dir, name) }
 
 // Read returns the content of a text file. ok is false if the file does not exist.
-func (f *Folder) Read(name string) (data []byte, ok bool, err error) { return readFile(f.Path(name)) }
+func (f *Directory) Read(name string) (data []byte, ok bool, err error) {
+	return readFile(f.Path(name))
+}
 
 // tempPrefix is the prefix of temporary files.
 const tempPrefix = atomicfile.TempMark
@@ -211,7 +213,7 @@ func readFile(path string) ([]byte, bool, error) {
 }
 
 // Write replaces a file atomically.
-func (f *Folder) Write(name string, data []byte) error {
+func (f *Directory) Write(name string, data []byte) error {
 	if err := atomicfile.WriteFile(f.Path(name), data); err != nil {
 		return cli.Failf(fsErrorHint(f.dir, err), "cannot write %s: %s.", cli.Path(f.Path(name)), fsErrorText(err))
 	}
@@ -219,11 +221,11 @@ func (f *Folder) Write(name string, data []byte) error {
 }
 
 // Remove deletes a file if it exists.
-func (f *Folder) Remove(name string) { os.Remove(f.Path(name)) }
+func (f *Directory) Remove(name string) { os.Remove(f.Path(name)) }
 
 // Close unlocks the data directory and deletes the pid file. It does not delete the lock file. Otherwise one process
 // could lock the deleted file while another process locks a new file with the same name.
-func (f *Folder) Close() error {
+func (f *Directory) Close() error {
 	f.Remove(pidFile)
 	return f.lock.Close()
 }

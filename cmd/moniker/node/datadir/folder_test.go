@@ -16,7 +16,7 @@ import (
 	"moniker/transport"
 )
 
-func openTempDataDir(t *testing.T) *Folder {
+func openTempDataDir(t *testing.T) *Directory {
 	t.Helper()
 	f, err := Open(filepath.Join(t.TempDir(), "n1"), Node)
 	if err != nil {

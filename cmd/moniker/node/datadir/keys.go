@@ -56,7 +56,7 @@ func (k Keys) Credentials(cluster string) transport.Credentials {
 }
 
 // Keys reads the keys and certificates in the data directory. It skips files that do not exist.
-func (f *Folder) Keys() (Keys, error) {
+func (f *Directory) Keys() (Keys, error) {
 	var k Keys
 	steps := []struct {
 		name  string
@@ -111,7 +111,7 @@ func (f *Folder) Keys() (Keys, error) {
 
 // SetCA replaces the CA certificate, the node certificate and the CA key. If authority is nil, it deletes the CA key.
 // If SetCA is interrupted, the next process sees either all old or all new files.
-func (f *Folder) SetCA(c transport.Credentials, authority *transport.Authority) error {
+func (f *Directory) SetCA(c transport.Credentials, authority *transport.Authority) error {
 	if err := f.installCommittedFiles(); err != nil { // finish the replacement of an earlier call that failed
 		return f.unusableError(err)
 	}
@@ -133,7 +133,7 @@ func (f *Folder) SetCA(c transport.Credentials, authority *transport.Authority) 
 
 // SetKeys writes the non-zero fields of k. It writes the node's certificate last, so that the presence of that file
 // implies that all keys were written.
-func (f *Folder) SetKeys(k Keys) error {
+func (f *Directory) SetKeys(k Keys) error {
 	files := make(map[string][]byte)
 	if !k.Node.IsZero() {
 		text, err := k.Node.MarshalPEM()

@@ -132,7 +132,7 @@ func damagedOptions(path, reason string) error {
 }
 
 // SetRecord writes node.json and the option files. It deletes an option file if none of its options is set.
-func (f *Folder) SetRecord(r Record) error {
+func (f *Directory) SetRecord(r Record) error {
 	if r.Options == (Options{}) {
 		f.Remove(optionsFile)
 	} else if err := f.WriteJSON(optionsFile, r.Options); err != nil {
@@ -147,7 +147,7 @@ func (f *Folder) SetRecord(r Record) error {
 }
 
 // WriteJSON writes a value as indented JSON.
-func (f *Folder) WriteJSON(name string, v any) error {
+func (f *Directory) WriteJSON(name string, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err

@@ -22,9 +22,9 @@ const (
 )
 
 // Replacement returns an empty staging subdirectory. The caller writes the new files to it and then passes it to
-// Replace. The returned Folder holds no lock and must not be closed.
-func (f *Folder) Replacement() (*Folder, error) {
-	r := &Folder{dir: f.Path(stagingDir)}
+// Replace. The returned Directory holds no lock and must not be closed.
+func (f *Directory) Replacement() (*Directory, error) {
+	r := &Directory{dir: f.Path(stagingDir)}
 	if err := errors.Join(os.RemoveAll(r.dir), os.Mkdir(r.dir, 0o700)); err != nil {
 		return nil, f.unusableError(err)
 	}
@@ -33,10 +33,10 @@ func (f *Folder) Replacement() (*Folder, error) {
 
 // Replace atomically replaces the files of f with the files of r, which must come from Replacement. After a failure
 // or a crash, either f still has all the old files, or FinishReplacing installs all the new files.
-func (f *Folder) Replace(r *Folder) error { return f.replace(r, atomicfile.SyncDir) }
+func (f *Directory) Replace(r *Directory) error { return f.replace(r, atomicfile.SyncDir) }
 
 // replace implements Replace. It takes syncDir as an argument so that tests can observe the syncs.
-func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
+func (f *Directory) replace(r *Directory, syncDir func(string) error) error {
 	err := filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
 			err = syncDir(path)
@@ -59,7 +59,7 @@ func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
 }
 
 // installCommittedFiles renames the committed files into place. It does nothing if there are none.
-func (f *Folder) installCommittedFiles() error {
+func (f *Directory) installCommittedFiles() error {
 	from := f.Path(committedDir)
 	entries, err := os.ReadDir(from)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -108,6 +108,6 @@ func CheckEmpty(dir string) error {
 	return nil
 }
 
-func (f *Folder) unusableError(err error) error {
+func (f *Directory) unusableError(err error) error {
 	return cli.Failf(fsErrorHint(f.dir, err), "%s cannot be used: %s.", cli.Path(f.dir), fsErrorText(err))
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // writeNodeFiles writes the files of a node, each with the same text.
-func writeNodeFiles(t *testing.T, f *Folder, text string) {
+func writeNodeFiles(t *testing.T, f *Directory, text string) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Join(f.Path("snapshots"), text), 0o700); err != nil {
 		t.Fatal(err)

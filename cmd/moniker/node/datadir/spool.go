@@ -7,7 +7,7 @@ type Spool struct{ *os.File }
 
 // Spool creates a temporary file that is deleted on Close or when the process exits. Windows cannot delete an open
 // file, so there a crash leaves the file behind until the data directory is next opened.
-func (f *Folder) Spool() (Spool, error) {
+func (f *Directory) Spool() (Spool, error) {
 	file, err := os.CreateTemp(f.dir, tempPrefix+"spool-*")
 	if err != nil {
 		return Spool{}, err

@@ -35,7 +35,7 @@ type Reporter struct {
 }
 
 // Open opens the log file in the data directory f and returns a Reporter for it. The caller must call Close.
-func Open(c config.Config, f *datadir.Folder, r datadir.Record) (*Reporter, error) {
+func Open(c config.Config, f *datadir.Directory, r datadir.Record) (*Reporter, error) {
 	file, err := openLog(f.Path(datadir.LogFile))
 	if err != nil {
 		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(datadir.LogFile)), cli.Reason(err))
