@@ -19,7 +19,7 @@ type Config struct {
 	Level     uint64   // highest feature level that the node supports; zero means fsm.Newest; tests lower it
 	Cluster   string   // the cluster's id
 	Peer, SSH string   // the addresses that other nodes and SSH clients connect to
-	Found     bool     // whether this node bootstraps the cluster, becoming the first voter if its store is empty
+	Bootstrap bool     // whether this node bootstraps the cluster, becoming the first voter if its store is empty
 	Hints     []string // addresses to try when the other members are no longer at their known addresses
 	Shared    Shared   // the configuration that all nodes share; may be zero
 

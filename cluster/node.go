@@ -108,7 +108,7 @@ func New(c Config) (*Node, error) {
 	}
 	n := &Node{store: new(c.Store), timing: timing.New(), env: base.NewEnv(base.NodeInfo{
 		Self: c.Self, Name: c.Name, Cluster: c.Cluster, Release: c.Release, Peer: c.Peer, SSH: c.SSH,
-		Level: cmp.Or(c.Level, fsm.Newest), Bootstrap: c.Found, Process: c.Random() | 1,
+		Level: cmp.Or(c.Level, fsm.Newest), Bootstrap: c.Bootstrap, Process: c.Random() | 1,
 	}, c.Clock, c.Logger)}
 	n.store.Guard(n.env.Halt, n.timing.RecordWrite) // c.Store stays unguarded, for components that only read or that write through n.store.Write
 	n.machine = replica.New(n.env)

@@ -12,7 +12,7 @@ type Kind byte
 const (
 	KindLeaderStart Kind = iota + 1
 	KindTick
-	KindFound
+	KindBootstrap
 	KindRegister
 	KindRenew
 	KindExit
@@ -116,7 +116,7 @@ var commandSpecs = [...]struct {
 }{
 	KindLeaderStart:       {LeaderStart{}, 1},
 	KindTick:              {Tick{}, 1},
-	KindFound:             {Found{}, 1},
+	KindBootstrap:         {Bootstrap{}, 1},
 	KindRegister:          {Register{}, 1},
 	KindRenew:             {Renew{}, 1},
 	KindExit:              {Exit{}, 1},
@@ -227,7 +227,7 @@ func (k Kind) Level() uint64 {
 }
 
 // Proposal is a command with its sequence number in the stream of the proposing node. Number is zero for commands
-// that bypass streams: LeaderStart, Tick, Found, Register, Renew, Exit and RaiseLevel. These commands open or close a
+// that bypass streams: LeaderStart, Tick, Bootstrap, Register, Renew, Exit and RaiseLevel. These commands open or close a
 // stream, or must not wait behind a stream's other commands. RaiseLevel bypasses streams because a leader on an older
 // release may drop it as unknown, and the missing number would stall the stream.
 type Proposal struct {

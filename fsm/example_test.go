@@ -41,7 +41,7 @@ func Example() {
 		status := state.Lease().Name(nick.Key)
 		fmt.Printf("%s: %s, owner %q\n", step, states[status.State], status.Owner)
 	}
-	apply(fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}})
+	apply(fsm.Proposal{Command: fsm.Bootstrap{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}})
 	apply(fsm.Proposal{Command: fsm.Register{Node: node, Incarnation: incarnation, Version: fsm.Newest}})
 	propose(fsm.SetSetting{Name: setting.Allowlist, Value: 0}) // a new cluster admits only listed keys
 	alice := id.Session{Incarnation: incarnation, Number: 1}
@@ -86,7 +86,7 @@ func Example() {
 // This example writes a snapshot and restores a replica from it.
 func ExampleRead() {
 	state := fsm.New()
-	found := fsm.Proposal{Command: fsm.Found{Cluster: "example", Node: "SHA256:n1", Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}}
+	found := fsm.Proposal{Command: fsm.Bootstrap{Cluster: "example", Node: "SHA256:n1", Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}}
 	if _, err := state.Apply(1, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1}, 1, found.Encode(nil))); err != nil {
 		log.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func newHarnessFoundedAt(t testing.TB, level uint64) *harness {
 // newHarnessWithDefaults returns a cluster of two nodes that was bootstrapped at a feature level, and in which no
 // setting has been set.
 func newHarnessWithDefaults(t testing.TB, level uint64) *harness {
-	found := Found{"c1", nodeA, "n1", "a:1", "a:2", level}
+	found := Bootstrap{"c1", nodeA, "n1", "a:1", "a:2", level}
 	if level == 1 {
 		found.Level = 0 // release 0.1.0 writes no level, and the golden hashes cover this entry
 	}

@@ -31,7 +31,7 @@ func TestLevel2ReplayHashIsStable(t *testing.T) {
 	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
-	accepted := map[Kind]bool{KindFound: true} // the harness applies Found during setup
+	accepted := map[Kind]bool{KindBootstrap: true} // the harness applies Bootstrap during setup
 	for seed := range uint64(24) {
 		workload := &level1Workload{harness: newHarnessFoundedAt(t, 1).allowGuests(), rand: rand.New(rand.NewPCG(seed, 2)), inc: incA}
 		c := &level2Workload{level1Workload: workload, accepted: accepted}

@@ -107,7 +107,7 @@ func newLevel4Workload(t *testing.T, level, seed uint64, sum hash.Hash, seen map
 
 // bootstrap creates a cluster of two nodes at the given feature level.
 func (w *level4Workload) bootstrap(level uint64) {
-	w.apply(Found{"c1", nodeA, "n1", "a:1", "a:2", level})
+	w.apply(Bootstrap{"c1", nodeA, "n1", "a:1", "a:2", level})
 	w.restartNode()
 	w.apply(MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour}, AddMember{"t", nodeB, "n2", "b:1", "b:2"})
 	w.apply(Register{Node: nodeB, Incarnation: incB, Version: w.level}, SetSetting{setting.Guests, 1, ""})

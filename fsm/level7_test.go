@@ -22,7 +22,7 @@ func (st *harness) wantSetting(name setting.Name, want int64) {
 
 func TestNewClusterAdmitsNoUserFromItsFirstEntry(t *testing.T) {
 	st := &harness{t: t, s: New(), term: 1, next: map[id.Incarnation]uint64{}}
-	st.mustApply(0, Found{"c1", nodeA, "n1", "a:1", "a:2", Newest})
+	st.mustApply(0, Bootstrap{"c1", nodeA, "n1", "a:1", "a:2", Newest})
 	st.wantSetting(setting.Allowlist, 1)
 	st.mustApply(0, Register{Node: nodeA, Incarnation: incA, Version: Newest})
 	st.mustApply(0, RaiseLevel{Level: Newest})

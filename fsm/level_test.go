@@ -112,7 +112,7 @@ func TestReplicaStopsAtUnsupportedLevel(t *testing.T) {
 
 func TestNewClusterStartsAtRequestedLevel(t *testing.T) {
 	s := New()
-	entry := EncodeEntry(nil, Stamp{}, 1, sampleProposal(Found{Cluster: "c", Node: "n", Name: "n1", Level: 2}).Encode(nil))
+	entry := EncodeEntry(nil, Stamp{}, 1, sampleProposal(Bootstrap{Cluster: "c", Node: "n", Name: "n1", Level: 2}).Encode(nil))
 	if _, err := s.Apply(1, 1, entry); err != nil || s.Level() != 2 || len(s.Outdated(2)) > 0 {
 		t.Fatalf("level %d, held back by %v: %v", s.Level(), s.Outdated(2), err)
 	}
@@ -120,7 +120,7 @@ func TestNewClusterStartsAtRequestedLevel(t *testing.T) {
 
 // Entries and snapshots of level 1 stay readable by release 0.1.0.
 func TestLevel1EncodingStaysBackwardCompatible(t *testing.T) {
-	old, leveled := sampleProposal(Found{Cluster: "c"}).Encode(nil), sampleProposal(Found{Cluster: "c", Level: 2}).Encode(nil)
+	old, leveled := sampleProposal(Bootstrap{Cluster: "c"}).Encode(nil), sampleProposal(Bootstrap{Cluster: "c", Level: 2}).Encode(nil)
 	if len(leveled) != len(old)+1 || !bytes.HasSuffix(leveled, []byte{2}) {
 		t.Fatalf("%s with a level is %s", hex.EncodeToString(old), hex.EncodeToString(leveled))
 	}

@@ -12,10 +12,10 @@ import (
 	"slices"
 )
 
-// Found bootstraps a cluster with one node as its first voter. It does nothing if the state already belongs to this
+// Bootstrap bootstraps a cluster with one node as its first voter. It does nothing if the state already belongs to this
 // cluster, and is refused if the state belongs to a different cluster. Level is the initial feature level. Zero,
 // which release 0.1.0 always wrote, means level 1.
-type Found struct {
+type Bootstrap struct {
 	Cluster string
 	Node    id.Node
 	Name    string
@@ -25,9 +25,9 @@ type Found struct {
 }
 
 // Kind implements Command.
-func (Found) Kind() Kind { return KindFound }
+func (Bootstrap) Kind() Kind { return KindBootstrap }
 
-func (c Found) serializeFields(x *wire.Coder) Command {
+func (c Bootstrap) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Cluster, maxShortString)
 	wire.String(x, &c.Node, lease.MaxNode)
 	wire.String(x, &c.Name, member.MaxName)
@@ -37,7 +37,7 @@ func (c Found) serializeFields(x *wire.Coder) Command {
 	return c
 }
 
-func (c Found) run(t *tx) Answer {
+func (c Bootstrap) run(t *tx) Answer {
 	if t.meta.cluster != "" {
 		if t.meta.cluster == c.Cluster {
 			return Answer{Code: OK}

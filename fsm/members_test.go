@@ -142,11 +142,11 @@ func TestJoinTokenAdmitsOneNodeAndExpires(t *testing.T) {
 
 func TestClusterIsBootstrappedOnlyOnce(t *testing.T) {
 	st := newHarness(t)
-	st.mustApply(0, Found{"c1", nodeA, "n1", "a:1", "a:2", 0})
+	st.mustApply(0, Bootstrap{"c1", nodeA, "n1", "a:1", "a:2", 0})
 	st.wantEvents()
-	st.wantRefused(0, Found{"c2", nodeA, "n1", "a:1", "a:2", 0}, Exists)
+	st.wantRefused(0, Bootstrap{"c2", nodeA, "n1", "a:1", "a:2", 0}, Exists)
 	fresh := &harness{t: t, s: New(), term: 1}
-	fresh.wantRefused(0, Found{"", nodeA, "n1", "", "", 0}, BadName)
+	fresh.wantRefused(0, Bootstrap{"", nodeA, "n1", "", "", 0}, BadName)
 	fresh.wantRefused(0, Register{Node: nodeA, Incarnation: incA}, Denied)
 }
 

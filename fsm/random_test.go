@@ -627,7 +627,7 @@ func (g *logGenerator) randomUnsequencedCommand() Command {
 	case k < 18:
 		return Exit{g.randomIncarnation()}
 	case k < 19:
-		return Found{fmt.Sprint("c", k), g.randomNode(), "n1", "p", "s", 0}
+		return Bootstrap{fmt.Sprint("c", k), g.randomNode(), "n1", "p", "s", 0}
 	}
 	if len(g.registrations) > 0 && g.oneIn(4) {
 		return g.registrations[g.intN(len(g.registrations), "again")] // a delayed duplicate

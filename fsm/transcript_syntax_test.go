@@ -239,7 +239,7 @@ func (w *storyRunner) addNode(name string) {
 	w.nodes[name] = inc
 	token := "for " + name
 	if name == "n1" {
-		w.applyEntry(Stamp{}, w.unsequencedProposal(Found{"c", nodeID(name), name, "p", "s", Newest}))
+		w.applyEntry(Stamp{}, w.unsequencedProposal(Bootstrap{"c", nodeID(name), name, "p", "s", Newest}))
 	} else {
 		w.applyEntry(Stamp{}, slices.Concat(
 			w.sequencedProposal(0, MakeToken{ID: token, Role: member.Voter, TTL: id.Hour}),

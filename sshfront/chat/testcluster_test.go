@@ -28,7 +28,7 @@ type testCluster struct {
 
 func newTestCluster(t *testing.T) *testCluster {
 	w := &testCluster{memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t, map[string]id.Session{}, map[string]id.Token{}}
-	w.mustApply(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
+	w.mustApply(0, fsm.Bootstrap{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	w.mustApply(0, fsm.Register{Node: "SHA256:n1", Incarnation: testIncarnation, Version: fsm.Newest})
 	w.mustApply(testIncarnation, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	for _, name := range []string{"alice", "bob", "carol"} {

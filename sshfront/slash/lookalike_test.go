@@ -29,7 +29,7 @@ type testState struct {
 
 func newTestState(t *testing.T) *testState {
 	h := &testState{t: t, s: fsm.New()}
-	h.apply(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest}})
+	h.apply(fsm.Proposal{Command: fsm.Bootstrap{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest}})
 	h.apply(fsm.Proposal{Command: fsm.Register{Node: "n", Incarnation: inc, Version: fsm.Newest}})
 	h.applyCommand(fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	return h

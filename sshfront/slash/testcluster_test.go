@@ -46,7 +46,7 @@ type testUser struct {
 func newTestCluster(t testing.TB, nodes int) *testCluster {
 	w := &testCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t: t, users: map[string]*testUser{}}
 	w.Archive.PageWork = 50
-	w.mustApply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
+	w.mustApply(0, fsm.Bootstrap{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	for range nodes {
 		w.addNode(member.Voter)
 	}

@@ -38,7 +38,7 @@ type initialClusterData struct {
 
 // prepareDataDir populates a node's data directory before its first start.
 func (s *initialClusterData) prepareDataDir(dir string, self id.Node, c nodeConfig) error {
-	if c.Found {
+	if c.Bootstrap {
 		state, err := populatedState(0, 0, 1)
 		if err != nil {
 			return err

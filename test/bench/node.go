@@ -31,7 +31,7 @@ import (
 // directory.
 type nodeConfig struct {
 	Name, Peer     string
-	Found          bool
+	Bootstrap      bool
 	Fills          bool // the node starts without an archive, and its backfill is measured
 	Key, Authority []byte
 }
@@ -61,7 +61,7 @@ func (g *processGroup) addNodes(count int, seed *initialClusterData) error {
 			return err
 		}
 		i := len(g.nodes)
-		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Found: i == 0, Authority: g.authority}
+		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Bootstrap: i == 0, Authority: g.authority}
 		c.Fills = i > 0 && seed != nil && seed.archiveDir == ""
 		if c.Key, err = key.MarshalPEM(); err != nil {
 			return err
@@ -159,7 +159,7 @@ func openNode(dir string, c nodeConfig) (*cluster.Node, error) {
 		return nil, err
 	}
 	return cluster.New(cluster.Config{
-		Name: c.Name, Cluster: benchCluster, Peer: c.Peer, Found: c.Found, Self: id.Node(key.ID()), Authority: authority,
+		Name: c.Name, Cluster: benchCluster, Peer: c.Peer, Bootstrap: c.Bootstrap, Self: id.Node(key.ID()), Authority: authority,
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: transport.TCP{}, Addr: c.Peer, Denied: removed, Stranger: stranger, Logger: log,

@@ -43,7 +43,7 @@ func populatedState(users, poolUsers, roomSize int) (*fsm.State, error) {
 // how they are assigned to rooms.
 func newPopulatedBuilder(users, poolUsers, roomSize int) *stateBuilder {
 	b := &stateBuilder{state: fsm.New()}
-	b.addProposal(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
+	b.addProposal(fsm.Proposal{Command: fsm.Bootstrap{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	b.flush()
 	b.addProposal(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: builderNode, Version: fsm.Newest}})
 	for _, set := range openSettings() {

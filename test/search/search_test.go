@@ -103,7 +103,7 @@ func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 		}
 		return a
 	}
-	commit(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
+	commit(0, fsm.Bootstrap{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2", Level: fsm.Newest})
 	commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: process, Version: fsm.Newest})
 	commit(process, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	commit(process, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})

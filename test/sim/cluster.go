@@ -316,7 +316,7 @@ func (n *Node) TryStart() error {
 		return source.Uint64()
 	}
 	n.Node, err = cluster.New(cluster.Config{
-		Name: cmp.Or(n.Label, n.Name), Cluster: n.c.authority.ClusterID(), Peer: n.addr(), SSH: n.Name + ":22", Found: n.bootstrap, Level: n.Level, Hints: n.Hints,
+		Name: cmp.Or(n.Label, n.Name), Cluster: n.c.authority.ClusterID(), Peer: n.addr(), SSH: n.Name + ":22", Bootstrap: n.bootstrap, Level: n.Level, Hints: n.Hints,
 		LevelUnknown: n.LevelUnknown,
 		Port: func(removed, unknown func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{

@@ -45,7 +45,7 @@ type node struct {
 
 func startNode(t *rapid.T, level uint64) *node {
 	n := &node{T: t, log: memlog.New(fake.Born()), listener: fake.Listen(), client: netip.MustParseAddr("192.0.2.1"), applied: func() {}}
-	n.log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: level})
+	n.log.Commit(0, fsm.Bootstrap{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: level})
 	n.log.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
 	n.commands = admin.New(n, n, admin.Config{
 		Self: "n1", Feed: &n.feed, Age: func() time.Duration { return 0 }, Backup: func(io.Writer) error { return nil },

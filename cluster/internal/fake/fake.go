@@ -85,7 +85,7 @@ func NewLog(t testing.TB, m Machine, firstNode id.Node) *Log {
 	const opener = id.Incarnation(1 << 60)
 	peer := string(firstNode) + ":1"
 	l.Commit(
-		fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: peer, Level: fsm.Newest}}.Encode(nil),
+		fsm.Proposal{Command: fsm.Bootstrap{Cluster: "c", Node: firstNode, Name: string(firstNode), Peer: peer, Level: fsm.Newest}}.Encode(nil),
 		fsm.Proposal{Command: fsm.Register{Node: firstNode, Incarnation: opener, Peer: peer, Version: fsm.Newest}}.Encode(nil),
 		fsm.Proposal{From: opener, Number: 1, Command: fsm.SetSetting{Name: setting.Allowlist, Value: 0}}.Encode(nil),
 		fsm.Proposal{Command: fsm.Exit{Incarnation: opener}}.Encode(nil),

@@ -217,7 +217,7 @@ func (r *Renewer) registerOrRenew(ctx context.Context) time.Duration {
 	case status.member:
 		_ = r.leader.SendUrgent(ctx, 0, register) // a later iteration retries on failure
 	case r.env.Bootstrap && !status.removed:
-		_ = r.leader.SendUrgent(ctx, 0, fsm.Found{
+		_ = r.leader.SendUrgent(ctx, 0, fsm.Bootstrap{
 			Cluster: r.env.Cluster, Node: r.env.Self, Name: r.env.Name,
 			Peer: r.env.Peer, SSH: r.env.SSH, Level: r.env.Level,
 		})

@@ -94,7 +94,7 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 	for len(payload) > 0 {
 		d := wire.NewDecoder(payload)
 		p := fsm.DecodeProposal(d)
-		if _, isBootstrap := p.Command.(fsm.Found); isBootstrap {
+		if _, isBootstrap := p.Command.(fsm.Bootstrap); isBootstrap {
 			return // the bootstrap node has restarted and has not replayed its log yet
 		}
 		if d.Err() != nil || !f.mayPropose(from, p) || (p.Number == 0) != (kind == peer.MsgUrgent) {
@@ -115,7 +115,7 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	inc := p.From
 	switch c := p.Command.(type) {
-	case fsm.LeaderStart, fsm.Tick, fsm.Found:
+	case fsm.LeaderStart, fsm.Tick, fsm.Bootstrap:
 		return false
 	case fsm.Register:
 		return c.Node == node

@@ -52,7 +52,7 @@ func TestNodesForwardOnlyTheirOwnProposals(t *testing.T) {
 		{"another's registration", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Register{Node: "other", Incarnation: 13}), 0},
 		{"a tick", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Tick{}), 0},
 		{"a leader's start", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.LeaderStart{Node: "me"}), 0},
-		{"a founding", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Found{Cluster: "c", Node: "me", Name: "me"}), 0},
+		{"a founding", peer.MsgUrgent, encodeWithoutSequenceNumber(fsm.Bootstrap{Cluster: "c", Node: "me", Name: "me"}), 0},
 		{"a renewal as a stream", peer.MsgStream, encodeWithoutSequenceNumber(fsm.Renew{Incarnation: mine, Counter: 1}), 0},
 		{"a stream as urgent", peer.MsgUrgent, stream(mine, fsm.Detach{}), 0},
 		{"cut short", peer.MsgStream, stream(mine, fsm.Detach{})[:5], 0},

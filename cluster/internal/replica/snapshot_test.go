@@ -39,7 +39,7 @@ func newLargeState(t testing.TB, users int) *fsm.State {
 			flush()
 		}
 	}
-	put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
+	put(fsm.Proposal{Command: fsm.Bootstrap{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	flush()
 	put(fsm.Proposal{Command: fsm.Register{Node: "SHA256:n1", Incarnation: inc, Version: fsm.Newest}})
 	number++

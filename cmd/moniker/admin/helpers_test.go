@@ -186,7 +186,7 @@ func newClusterAtLevel(t *testing.T, level uint64) *fakeCluster {
 func newDefaultCluster(t *testing.T, level uint64) *fakeCluster {
 	f := &fakeCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 31, 0, 0, time.UTC)), t: t, self: inc1}
 	f.age.Store(int64(41 * time.Second))
-	f.mustApply(0, fsm.Found{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Level: level})
+	f.mustApply(0, fsm.Bootstrap{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Level: level})
 	f.mustApply(0, fsm.Register{Node: node1, Incarnation: inc1, Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Version: fsm.Newest})
 	f.mustApply(inc1, fsm.MakeToken{ID: "t1", Role: member.Voter, TTL: id.Minute})
 	f.mustApply(inc1, fsm.AddMember{Token: "t1", Node: node2, Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})

@@ -30,7 +30,7 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 			t.Fatalf("%+v", out)
 		}
 	}
-	apply(0, fsm.Found{Cluster: "c", Node: "SHA256:a", Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201"})
+	apply(0, fsm.Bootstrap{Cluster: "c", Node: "SHA256:a", Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201"})
 	apply(0, fsm.Register{Node: "SHA256:a", Incarnation: 1, Version: fsm.Newest})
 	apply(1, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Minute})
 	apply(1, fsm.AddMember{Token: "t", Node: "SHA256:b", Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})

@@ -146,7 +146,7 @@ func applyJoinResponse(addr string, j cluster.Joined, r datadir.Record, keys dat
 			return r, keys, cli.Failf("", "%s sent an invalid CA key.", addr)
 		}
 	}
-	r.Cluster, r.Founder = j.Cluster, false
+	r.Cluster, r.Bootstrapped = j.Cluster, false
 	return r, keys, nil
 }
 

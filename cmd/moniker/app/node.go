@@ -43,7 +43,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	dir := p.dataDir.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
-		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
+		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Bootstrap: p.record.Bootstrapped, Hints: p.hints,
 		Shared:       cluster.Shared{Peers: config.PeerList(p.record), Secret: p.secret.Token, Guessable: p.secret.BootstrapErr != nil},
 		LevelUnknown: p.record.Level < fsm.Oldest,
 		Port: func(removed, unknownPeer func(string) bool) (*transport.Port, error) {

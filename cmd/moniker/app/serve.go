@@ -155,7 +155,7 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Directory, pr
 	}
 	p.metricsListener = metricsListener
 	f.Remove(datadir.InitRefusedFile)
-	if p.record.Founder && r.Cluster != p.record.Cluster {
+	if p.record.Bootstrapped && r.Cluster != p.record.Cluster {
 		p.log.Info("created a new cluster", "cluster", p.record.Cluster)
 	}
 	p.hints = c.JoinTargets(p.record)

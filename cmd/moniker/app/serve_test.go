@@ -168,7 +168,7 @@ func TestInterruptedEnrollmentResumes(t *testing.T) {
 	c := config.Config{Dir: f.Dir(), Init: true}
 	r := datadir.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
 	one, keys, err := newTestEnroller(c, f).enroll(t.Context(), r)
-	if err != nil || !one.Founder || one.Cluster == "" {
+	if err != nil || !one.Bootstrapped || one.Cluster == "" {
 		t.Fatalf("%+v, %v", one, err)
 	}
 	f.Remove("node.crt") // as if the process had died before the last write

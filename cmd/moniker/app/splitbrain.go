@@ -82,7 +82,7 @@ type joinTargetCheck struct {
 // served.
 func startJoinTargetCheck(ctx context.Context, addrs []string, p nodeDeps) (*joinTargetCheck, error) {
 	j := &joinTargetCheck{addrs: addrs, deps: p}
-	if len(addrs) == 0 || !p.record.Founder {
+	if len(addrs) == 0 || !p.record.Bootstrapped {
 		return j, nil
 	}
 	j.standalone = !p.record.Initialised

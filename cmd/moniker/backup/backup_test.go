@@ -30,7 +30,7 @@ func sampleBackup(t testing.TB) ([]byte, *fsm.State) {
 	t.Helper()
 	s := fsm.New()
 	for i, c := range []fsm.Command{
-		fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"}, fsm.LeaderStart{Node: "SHA256:n1"},
+		fsm.Bootstrap{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"}, fsm.LeaderStart{Node: "SHA256:n1"},
 	} {
 		p := fsm.Proposal{Command: c}
 		if _, err := s.Apply(id.Index(i+1), 1, fsm.EncodeEntry(nil, fsm.Stamp{}, 1, p.Encode(nil))); err != nil {

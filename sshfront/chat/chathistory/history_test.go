@@ -39,7 +39,7 @@ func sessionOf(who id.Identity) id.Session {
 func newHistoryFixture(t *testing.T) *historyFixture {
 	k := &historyFixture{t: t, log: memlog.New(time.UnixMicro(1)), tokens: map[id.Identity]id.Token{}, afterSelect: func() {}}
 	k.log.Archive.PageWork = 7
-	k.apply(0, fsm.Found{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest})
+	k.apply(0, fsm.Bootstrap{Cluster: "c", Node: "n", Name: "n1", Level: fsm.Newest})
 	k.apply(0, fsm.Register{Node: "n", Incarnation: 1, Version: fsm.Newest})
 	k.apply(1, fsm.SetSetting{Name: setting.Allowlist, Value: 0})
 	k.apply(1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})

@@ -108,7 +108,7 @@ func NewClosed(t testing.TB, leader *fsm.State) *Cluster {
 	w.Log.Archive.PageWork = 50
 	w.N1 = &Node{Cluster: w, ID: "SHA256:n1", Inc: Incarnation1}
 	w.N2 = &Node{Cluster: w, ID: "SHA256:n2", Inc: Incarnation2}
-	w.MustApply(0, fsm.Found{Cluster: "c", Node: w.N1.ID, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201", Level: fsm.Newest})
+	w.MustApply(0, fsm.Bootstrap{Cluster: "c", Node: w.N1.ID, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201", Level: fsm.Newest})
 	w.MustApply(0, fsm.Register{Node: w.N1.ID, Incarnation: w.N1.Inc, SSH: "127.0.0.1:2201", Version: fsm.Newest})
 	w.MustApply(w.N1.Inc, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
 	w.MustApply(w.N1.Inc, fsm.AddMember{Token: "t", Node: w.N2.ID, Name: "n2", Peer: "b:1", SSH: "127.0.0.1:2202"})

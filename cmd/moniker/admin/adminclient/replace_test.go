@@ -23,7 +23,7 @@ import (
 func newState(t *testing.T, cluster string) *fsm.State {
 	t.Helper()
 	s := fsm.New()
-	p := fsm.Proposal{Command: fsm.Found{Cluster: cluster, Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"}}
+	p := fsm.Proposal{Command: fsm.Bootstrap{Cluster: cluster, Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "a:2"}}
 	if _, err := s.Apply(1, 1, fsm.EncodeEntry(nil, fsm.Stamp{}, 1, p.Encode(nil))); err != nil {
 		t.Fatal(err)
 	}

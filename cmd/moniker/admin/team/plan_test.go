@@ -33,7 +33,7 @@ type testCluster struct {
 
 func newTestCluster(t *testing.T) testCluster {
 	c := testCluster{memlog.New(time.Unix(1e9, 0)), t}
-	c.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
+	c.Commit(0, fsm.Bootstrap{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
 	c.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
 	c.Commit(1, fsm.SetSetting{Name: setting.Allowlist}) // the first sync closes it
 	return c

@@ -16,7 +16,7 @@ import (
 func newBackup(cluster string, ticks int) backup.Contents {
 	began := time.Date(2026, 1, 6, 10, 0, 0, 5e8, time.UTC)
 	l := memlog.New(began)
-	l.Commit(0, fsm.Found{Cluster: cluster, Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2"})
+	l.Commit(0, fsm.Bootstrap{Cluster: cluster, Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2"})
 	l.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: 1, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
 	l.Commit(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for range ticks {

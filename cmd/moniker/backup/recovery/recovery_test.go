@@ -98,7 +98,7 @@ func TestDataDirIsUnchangedIfRestoredFilesFailVerification(t *testing.T) {
 	valid := datadir.Record{Name: "n1", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}
 	begin := func(r datadir.Record) error {
 		log := memlog.New(time.UnixMicro(0))
-		log.Commit(0, fsm.Found{Cluster: "c", Node: "SHA256:a", Name: valid.Name, Peer: valid.Peer, SSH: valid.SSH})
+		log.Commit(0, fsm.Bootstrap{Cluster: "c", Node: "SHA256:a", Name: valid.Name, Peer: valid.Peer, SSH: valid.SSH})
 		log.Commit(0, fsm.Register{Node: "SHA256:a", Incarnation: 1, Peer: valid.Peer, SSH: valid.SSH, Version: fsm.Newest})
 		log.Commit(0, fsm.RaiseLevel{Level: fsm.Newest})
 		return beginEpoch(t.Context(), f, epochData{record: r, state: log.State, pending: cluster.SequelOf(log.State), hostKeys: cluster.HostKeys{Now: hostKey}, command: "restore"}, io.Discard)

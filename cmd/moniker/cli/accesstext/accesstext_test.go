@@ -26,7 +26,7 @@ func TestAdviceIsGivenUnlessListedKeysLogIn(t *testing.T) {
 		"restored open": {command: fsm.SetSetting{Name: setting.Allowlist}, restored: true, want: "Any key may log in."},
 	} {
 		log := memlog.New(time.UnixMicro(0))
-		log.Commit(0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
+		log.Commit(0, fsm.Bootstrap{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "n1:1", SSH: "n1:2", Level: fsm.Newest})
 		log.Commit(0, fsm.Register{Node: "SHA256:n1", Incarnation: incarnation, Peer: "n1:1", SSH: "n1:2", Version: fsm.Newest})
 		if c.command != nil {
 			log.Commit(incarnation, c.command)

@@ -25,6 +25,6 @@ func GenerateClusterKeys(r Record, keys Keys) (Record, Keys, error) {
 			return r, keys, err
 		}
 	}
-	r.Cluster, r.Founder = authority.ClusterID(), true
+	r.Cluster, r.Bootstrapped = authority.ClusterID(), true
 	return r, keys, nil
 }

@@ -33,16 +33,16 @@ type recordFile struct {
 
 // Record stores the options of the node's last start, so that the next start needs only --dir.
 type Record struct {
-	Name        string `json:"name"`
-	SSH         string `json:"ssh"`
-	Peer        string `json:"peer"`
-	Advertise   string `json:"advertise"`   // the address that other nodes dial; defaults to the Peer field
-	Metrics     string `json:"metrics"`     // metrics listen address; empty if disabled
-	SSHConfig   string `json:"ssh_config"`  // ssh_config path for demo users without their own key; may be empty
-	Cluster     string `json:"cluster"`     // the cluster's id; empty until the node is a member
-	Node        string `json:"node"`        // the node's id; empty until it has a key
-	Founder     bool   `json:"founder"`     // this node bootstrapped the cluster
-	Initialised bool   `json:"initialised"` // the node's store was created; if the store is missing later, the node must not start
+	Name         string `json:"name"`
+	SSH          string `json:"ssh"`
+	Peer         string `json:"peer"`
+	Advertise    string `json:"advertise"`   // the address that other nodes dial; defaults to the Peer field
+	Metrics      string `json:"metrics"`     // metrics listen address; empty if disabled
+	SSHConfig    string `json:"ssh_config"`  // ssh_config path for demo users without their own key; may be empty
+	Cluster      string `json:"cluster"`     // the cluster's id; empty until the node is a member
+	Node         string `json:"node"`        // the node's id; empty until it has a key
+	Bootstrapped bool   `json:"founder"`     // this node bootstrapped the cluster
+	Initialised  bool   `json:"initialised"` // the node's store was created; if the store is missing later, the node must not start
 
 	// Level is the cluster's feature level as last seen by this node. It is zero if the node has seen none above 1.
 	Level uint64 `json:"feature_level,omitempty"`

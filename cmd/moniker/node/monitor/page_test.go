@@ -41,7 +41,7 @@ const testIncarnation = id.Incarnation(7)
 
 func newFakeNode(t *testing.T) *fakeNode {
 	n := &fakeNode{log: memlog.New(time.UnixMicro(0)), ready: make(chan struct{})}
-	n.apply(t, 0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Level: fsm.Newest})
+	n.apply(t, 0, fsm.Bootstrap{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Level: fsm.Newest})
 	n.apply(t, 0, fsm.Register{Node: "SHA256:n1", Incarnation: testIncarnation, Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Version: fsm.Newest})
 	return n
 }
