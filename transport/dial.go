@@ -17,19 +17,19 @@ import (
 // permanent.
 var ErrRemoved = errors.New("this node was removed from the cluster")
 
-// ErrStranger means that the remote node refused the connection because it does not know this node as a member. The
+// ErrUnknownPeer means that the remote node refused the connection because it does not know this node as a member. The
 // remote node may just be lagging, so the caller should retry.
-var ErrStranger = errors.New("this node is not known there yet")
+var ErrUnknownPeer = errors.New("this node is not known there yet")
 
-// StrangerError is an ErrStranger that also reports which version of the remote node's member list lacks this node
+// UnknownPeerError is an ErrUnknownPeer that also reports which version of the remote node's member list lacks this node
 // (Roster.AbsentAt). If this node became a member before that version, replication lag on the remote node cannot
 // explain the refusal.
-type StrangerError struct{ AbsentAt uint64 }
+type UnknownPeerError struct{ AbsentAt uint64 }
 
-func (StrangerError) Error() string { return ErrStranger.Error() }
+func (UnknownPeerError) Error() string { return ErrUnknownPeer.Error() }
 
-// Unwrap returns ErrStranger.
-func (StrangerError) Unwrap() error { return ErrStranger }
+// Unwrap returns ErrUnknownPeer.
+func (UnknownPeerError) Unwrap() error { return ErrUnknownPeer }
 
 // Dial opens a connection for a protocol to addr. When it returns, both sides are
 // authenticated and the other side has accepted the connection. If wantID is not empty and
@@ -82,7 +82,7 @@ func readGreeting(secure *tls.Conn, proto, addr string) error {
 	case greetRemoved:
 		return fmt.Errorf("%s refused the connection: %w", addr, ErrRemoved)
 	case greetUnknownPeer:
-		var unknownErr StrangerError
+		var unknownErr UnknownPeerError
 		_ = binary.Read(secure, binary.BigEndian, &unknownErr.AbsentAt) // AbsentAt stays zero if the connection closes first
 		return fmt.Errorf("%s refused the connection: %w", addr, unknownErr)
 	case greetFull:

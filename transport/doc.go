@@ -4,7 +4,7 @@
 // cluster's own Authority. The ALPN name selects the protocol: a handler (Port.Handle), a stream layer for Raft
 // (Port.Layer), or joining (Port.HandleJoin). A handler only receives connections from peers that have a certificate
 // of this cluster and were known members when they connected. Conn.PeerID identifies the peer by its key fingerprint.
-// A peer that is not yet known as a member is refused but may retry (Config.Stranger). A removed node is refused
+// A peer that is not yet known as a member is refused but may retry (Config.IsUnknownPeer). A removed node is refused
 // permanently and immediately. Once Config.Denied returns true for a node and Port.Drop has returned, the node has no
 // connections and cannot open new ones.
 //

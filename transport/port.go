@@ -29,9 +29,9 @@ type Config struct {
 	// Denied reports whether a node was removed. It is called concurrently and must not block.
 	// If it is nil, no node is denied.
 	Denied func(nodeID string) bool
-	// Stranger reports whether a node is not yet known as a member. Such a node is refused but may retry. Stranger is
+	// IsUnknownPeer reports whether a node is not yet known as a member. Such a node is refused but may retry. Stranger is
 	// called concurrently and must not block. If it is nil, any node with a certificate of this cluster is accepted.
-	Stranger func(nodeID string) bool
+	IsUnknownPeer func(nodeID string) bool
 	// Logger gets messages about rejected connections. If it is nil, nothing is logged.
 	Logger hclog.Logger
 	// HandshakeTimeout is the time limit for authentication, on both sides. Zero means 5 s.
@@ -85,8 +85,8 @@ func NewPort(config Config) (*Port, error) {
 	if config.Denied == nil {
 		config.Denied = func(string) bool { return false }
 	}
-	if config.Stranger == nil {
-		config.Stranger = func(string) bool { return false }
+	if config.IsUnknownPeer == nil {
+		config.IsUnknownPeer = func(string) bool { return false }
 	}
 	if config.Logger == nil {
 		config.Logger = hclog.NewNullLogger()

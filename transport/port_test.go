@@ -82,7 +82,7 @@ func TestPortSelectsItsOwnVersionOfProtocol(t *testing.T) {
 		b.Handle("test/2", echo)
 		defer runPorts(t, a, b)()
 		for _, other := range []string{"test/1", "test/3"} {
-			if _, err := a.Dial(t.Context(), other, "b:1", b.ID()); err == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrStranger) {
+			if _, err := a.Dial(t.Context(), other, "b:1", b.ID()); err == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrUnknownPeer) {
 				t.Errorf("%s alone: %v, want a failed handshake", other, err)
 			}
 			config := a.identity.Load().memberClientConfig("test/2", "b:1", b.ID(), a.config.Denied, a.roster)
@@ -195,10 +195,10 @@ func TestUnknownPeerIsRefusedUntilKnownAsMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestCluster(t)
 		var known atomic.Bool
-		a, b := w.newPort("a", 1), w.newPort("b", 2, func(c *Config) { c.Stranger = func(string) bool { return !known.Load() } })
+		a, b := w.newPort("a", 1), w.newPort("b", 2, func(c *Config) { c.IsUnknownPeer = func(string) bool { return !known.Load() } })
 		b.Handle(testProto, echo)
 		defer runPorts(t, a, b)()
-		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrStranger) || errors.Is(err, ErrRemoved) {
+		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrUnknownPeer) || errors.Is(err, ErrRemoved) {
 			t.Errorf("the unknown peer got %v, want ErrStranger", err)
 		}
 		synctest.Wait() // node b closes the connection only after it has sent the refusal

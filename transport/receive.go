@@ -74,7 +74,7 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errPeerRemoved)
 		// refuse an unknown peer temporarily before checking its CA, because it may be a new member whose certificate
 		// comes from a newer CA
-	case err == nil && p.config.Stranger(id):
+	case err == nil && p.config.IsUnknownPeer(id):
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is an unknown peer", id)
 	case !p.roster.Knows(id) && p.identity.Load().verifyCert(state.PeerCertificates[0]) != nil:
 		greeting, err = greetUnknownPeer, fmt.Errorf("node %s is an unknown peer, and has a certificate of another CA", id)

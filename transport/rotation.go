@@ -45,7 +45,7 @@ type Roster interface {
 	// because the TLS handshake proves that the node holds the member's private key.
 	Knows(nodeID string) bool
 	// AbsentAt returns the roster's version if the node is not in the roster, and zero otherwise. The result is sent
-	// to a node that is refused as unknown. See StrangerError.
+	// to a node that is refused as unknown. See UnknownPeerError.
 	AbsentAt(nodeID string) uint64
 }
 

@@ -45,7 +45,7 @@ func TestCertificateFromAnotherCAIsAcceptedOnlyForKnownMembers(t *testing.T) {
 		if err := errors.Join(dial(a, "known:1"), dial(known, "a:1")); err != nil {
 			t.Errorf("a member with the old CA: %v", err)
 		}
-		if err := dial(unknown, "a:1"); !errors.Is(err, StrangerError{AbsentAt: 7}) {
+		if err := dial(unknown, "a:1"); !errors.Is(err, UnknownPeerError{AbsentAt: 7}) {
 			t.Errorf("an unknown node with the old CA is answered: %v", err)
 		}
 		if dial(a, "unknown:1") == nil {

@@ -162,7 +162,7 @@ func openNode(dir string, c nodeConfig) (*cluster.Node, error) {
 		Name: c.Name, Cluster: benchCluster, Peer: c.Peer, Bootstrap: c.Bootstrap, Self: id.Node(key.ID()), Authority: authority,
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
-				Network: transport.TCP{}, Addr: c.Peer, Denied: removed, Stranger: stranger, Logger: log,
+				Network: transport.TCP{}, Addr: c.Peer, Denied: removed, IsUnknownPeer: stranger, Logger: log,
 				Credentials: transport.Credentials{Key: key, Cert: cert, CA: authority.Cert(), ClusterID: benchCluster},
 			})
 		},

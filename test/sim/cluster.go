@@ -320,7 +320,7 @@ func (n *Node) TryStart() error {
 		LevelUnknown: n.LevelUnknown,
 		Port: func(removed, unknown func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
-				Network: n.network, Addr: n.addr(), Denied: removed, Stranger: unknown, Logger: logger,
+				Network: n.network, Addr: n.addr(), Denied: removed, IsUnknownPeer: unknown, Logger: logger,
 				Credentials: transport.Credentials{Key: n.key, Cert: n.cert, CA: n.ca, ClusterID: n.c.authority.ClusterID()},
 			})
 		},

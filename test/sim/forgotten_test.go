@@ -53,7 +53,7 @@ func TestRemovedNodeIsStillRefusedAfterClusterForgetsIt(t *testing.T) {
 				port := c.openPeerPort("gone", gone.key)
 				defer port.Close()
 				for _, n := range c.Nodes {
-					if _, err := port.Dial(t.Context(), raftProto, n.addr(), ""); !errors.Is(err, transport.ErrStranger) {
+					if _, err := port.Dial(t.Context(), raftProto, n.addr(), ""); !errors.Is(err, transport.ErrUnknownPeer) {
 						t.Errorf("%s answers its key: %v", n.Name, err)
 					}
 				}

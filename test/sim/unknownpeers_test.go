@@ -40,7 +40,7 @@ func TestNonMemberWithValidCertificateIsRefused(t *testing.T) {
 		for range 3 { // after the first attempt, each node asks the other members about the key
 			for _, n := range c.Nodes {
 				for _, proto := range []string{nodeProto, raftProto} {
-					if _, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID)); !errors.Is(err, transport.ErrStranger) || errors.Is(err, transport.ErrRemoved) {
+					if _, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID)); !errors.Is(err, transport.ErrUnknownPeer) || errors.Is(err, transport.ErrRemoved) {
 						t.Errorf("%s answers a stranger on %s: %v", n.Name, proto, err)
 					}
 				}
@@ -102,7 +102,7 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the stranger is still connected: %v", err)
 		}
-		if _, err := port.Dial(t.Context(), nodeProto, late.addr(), ""); !errors.Is(err, transport.ErrStranger) {
+		if _, err := port.Dial(t.Context(), nodeProto, late.addr(), ""); !errors.Is(err, transport.ErrUnknownPeer) {
 			t.Errorf("the stranger is answered: %v", err)
 		}
 	})

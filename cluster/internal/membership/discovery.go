@@ -333,7 +333,7 @@ func (s *Discovery) explainNoLeader(answers []discoveryResponse) string {
 	for _, w := range answers {
 		switch {
 		case w.err != nil && answered[w.node]: // the node responded at another address
-		case errors.Is(w.err, transport.ErrStranger) && w.node != "" && !majority:
+		case errors.Is(w.err, transport.ErrUnknownPeer) && w.node != "" && !majority:
 			return fmt.Sprintf("%[1]s runs, and does not know this node, because it has missed a membership change. Start %[1]s again with %[2]s in its --peers or --join",
 				s.view.NameOf(w.node), s.env.Peer)
 		case w.err != nil:

@@ -20,13 +20,13 @@ func TestNodeRefusedByLaggingMemberDoesNotAssumeItWasRemoved(t *testing.T) {
 		m, log := replica.New(fake.Env("me", fake.NewClock())), raft.NewInmemStore()
 		n, v := fake.NewLog(t, m, "me"), view.New("me", m, log)
 		v.SetRaft(fake.Raft(t, "me"))
-		if refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: n.Index}) {
+		if refusalImpliesRemoval(v, transport.UnknownPeerError{AbsentAt: n.Index}) {
 			t.Error("the entries of its state do not count")
 		}
-		if err := log.StoreLog(&raft.Log{Index: 10}); err != nil || refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: 10}) {
+		if err := log.StoreLog(&raft.Log{Index: 10}); err != nil || refusalImpliesRemoval(v, transport.UnknownPeerError{AbsentAt: 10}) {
 			t.Error("the entries of its store do not count", err)
 		}
-		if !refusalImpliesRemoval(v, transport.StrangerError{AbsentAt: 11}) {
+		if !refusalImpliesRemoval(v, transport.UnknownPeerError{AbsentAt: 11}) {
 			t.Error("a member that is ahead of it is not believed")
 		}
 	})

@@ -244,6 +244,6 @@ func (p *Peers) WasRejectedAsRemoved() bool { return p.rejectedAsRemoved.Load() 
 // member record purged. A peer that has applied entries beyond the end of this node's log has also applied the entry
 // that added this node. If such a peer does not know this node, this node must have been removed.
 func refusalImpliesRemoval(v *view.View, refusal error) bool {
-	var unknown transport.StrangerError
+	var unknown transport.UnknownPeerError
 	return errors.As(refusal, &unknown) && v.Raft() != nil && v.HasJoined() && unknown.AbsentAt > v.LastIndex()
 }

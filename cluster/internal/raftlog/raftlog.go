@@ -150,7 +150,7 @@ func isPeerUnavailable(err error) bool {
 	var op *net.OpError
 	return (errors.As(err, &op) && op.Op == "dial") || isBrokenConnection(err) || slices.ContainsFunc([]error{
 		net.ErrClosed, context.Canceled, context.DeadlineExceeded,
-		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
+		raft.ErrTransportShutdown, transport.ErrUnknownPeer, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })
 }
 

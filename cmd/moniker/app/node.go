@@ -49,7 +49,7 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 		Port: func(removed, unknownPeer func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),
-				Denied: removed, Stranger: unknownPeer,
+				Denied: removed, IsUnknownPeer: unknownPeer,
 			})
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.installHostKeys, KeepCA: p.dataDir.SetCA,
