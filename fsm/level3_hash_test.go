@@ -249,7 +249,7 @@ func (w *level3Workload) randomMessageCommand(row lease.Session) Command {
 
 func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 	by := oneOf(w.level2Workload, "", alice)
-	floor := Floor{Place: oneOf(w.level2Workload, "", w.randomRoom(), w.randomRoom()),
+	floor := Watermark{Place: oneOf(w.level2Workload, "", w.randomRoom(), w.randomRoom()),
 		Through: archival.End(oneOf(w.level2Workload, w.index/2, w.index-3, w.index+1))}
 	if r, exists := w.s.Rooms().Room(floor.Place); exists && w.oneIn(2) {
 		floor.Keeps, floor.Made = oneOf(w.level2Workload, r.Keeps, id.Hour), r.Made
@@ -258,7 +258,7 @@ func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 		ForgetPerson{oneOf(w.level2Workload, row.Identity, row.Identity, w.randomIdentity(), w.randomKey().Own(), ""), by},
 		ForgetSelf{row.ID, w.s.Lease().Name(row.Nick).Token},
 		DeleteRoom{oneOf(w.level2Workload, w.randomRoom(), w.randomRoom(), ""), w.oneIn(2), by}, Retain{w.randomRoom(), w.randomRetentionPeriod(), by},
-		Expire{oneOf(w.level2Workload, w.s.Retention(), w.s.Retention(), Retention{}), []Floor{floor}},
+		Expire{oneOf(w.level2Workload, w.s.Retention(), w.s.Retention(), Retention{}), []Watermark{floor}},
 	)
 }
 

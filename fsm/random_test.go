@@ -478,11 +478,11 @@ func (g *logGenerator) randomRetentionCommand(s id.Session) Command {
 	case 1:
 		return Retain{g.randomRoom(), keeps, ""}
 	}
-	f := Floor{Place: g.randomRoom(), Through: id.Event{Index: id.Index(g.intN(int(g.s.Applied())+2, "through")), Sub: 1}}
+	f := Watermark{Place: g.randomRoom(), Through: id.Event{Index: id.Index(g.intN(int(g.s.Applied())+2, "through")), Sub: 1}}
 	if r, _ := g.s.Rooms().Room(f.Place); g.oneIn(2) {
 		f.Keeps, f.Made = r.Keeps, r.Made
 	}
-	return Expire{g.s.Retention(), []Floor{f}}
+	return Expire{g.s.Retention(), []Watermark{f}}
 }
 
 // randomBotCommand returns a random MarkBot, SetBot or CallBot command.

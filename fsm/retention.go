@@ -24,12 +24,12 @@ func (s *State) Retention() Retention {
 	return Retention{s.setting.Span(setting.RetentionAge), s.setting.Get(setting.RetentionBytes)}
 }
 
-// MaxFloors is the maximum number of low watermarks in one Expire command.
-const MaxFloors = 100
+// MaxWatermarks is the maximum number of low watermarks in one Expire command.
+const MaxWatermarks = 100
 
-// Floor is a low watermark for retention. A place's messages have expired up to and including the event in the
+// Watermark is a low watermark for retention. A place's messages have expired up to and including the event in the
 // Through field.
-type Floor struct {
+type Watermark struct {
 	Place   string // empty for all places
 	Through id.Event
 
@@ -45,8 +45,8 @@ type Floor struct {
 // from the state, and messages that remain in the state also remain in the archives. The caller must therefore repeat
 // the command while State.HasBelow returns true.
 type Expire struct {
-	Under  Retention
-	Floors []Floor
+	Under      Retention
+	Watermarks []Watermark
 }
 
 // Kind implements Command.
@@ -55,7 +55,7 @@ func (Expire) Kind() Kind { return KindExpire }
 func (c Expire) serializeFields(x *wire.Coder) Command {
 	wire.Int(x, &c.Under.Age)
 	wire.Int(x, &c.Under.Bytes)
-	wire.List(x, &c.Floors, MaxFloors, func(x *wire.Coder, f *Floor) {
+	wire.List(x, &c.Watermarks, MaxWatermarks, func(x *wire.Coder, f *Watermark) {
 		wire.String(x, &f.Place, maxPlace)
 		f.Through.Code(x)
 		wire.Int(x, &f.Keeps)
@@ -66,7 +66,7 @@ func (c Expire) serializeFields(x *wire.Coder) Command {
 
 func (c Expire) run(t *tx) Answer {
 	policyMatches := c.Under == t.Retention()
-	for _, f := range c.Floors {
+	for _, f := range c.Watermarks {
 		if f.Through.Index >= t.Index {
 			return refuse(BadName)
 		}
@@ -78,7 +78,7 @@ func (c Expire) run(t *tx) Answer {
 		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "the retention has changed"}}
 	}
 	budget := maxEvictedRows
-	for _, f := range c.Floors {
+	for _, f := range c.Watermarks {
 		var emptied []string
 		emptied, budget = t.history.DropThrough(t.Turn, f.Place, f.Through, budget)
 		t.endConversations(emptied)
@@ -92,14 +92,14 @@ func (c Expire) run(t *tx) Answer {
 }
 
 // HasBelow reports whether any in-memory message is at or below the low watermark f.
-func (s *State) HasBelow(f Floor) bool {
+func (s *State) HasBelow(f Watermark) bool {
 	first, found := s.history.First(f.Place)
 	return found && !first.After(f.Through)
 }
 
 // emitExpiry announces a low watermark to the archives and to feed readers. The caller must already have removed the
 // expired messages from the state.
-func (t *tx) emitExpiry(f Floor) {
+func (t *tx) emitExpiry(f Watermark) {
 	at := t.Emit(turn.Event{Kind: turn.Expired, Place: f.Place, Of: f.Through})
 	t.archiveErasure(archival.Erasure{Version: at, Place: f.Place, After: f.Made, Through: f.Through})
 }
@@ -192,7 +192,7 @@ func (t *tx) setRoomRetention(name string, period id.Duration, by room.Actor) An
 	at := t.rooms.SetKeeps(t.Turn, name, period, by)
 	if period == room.KeepsNothing {
 		t.history.Drop(t.Turn, name)
-		t.emitExpiry(Floor{Place: name, Made: r.Made, Through: at})
+		t.emitExpiry(Watermark{Place: name, Made: r.Made, Through: at})
 	}
 	return okWithEvent(at)
 }

@@ -41,10 +41,10 @@ func TestMessageExpiryAffectsStateAndArchiveEqually(t *testing.T) {
 		for range maxEvictedRows + 10 {
 			posted = append(posted, hana.mustApply(Post{Room: chess, Text: "e4"}).Event)
 		}
-		f := Floor{Place: place, Through: posted[maxEvictedRows+5]}
+		f := Watermark{Place: place, Through: posted[maxEvictedRows+5]}
 		steps := 0
 		for ; st.s.HasBelow(f); steps++ {
-			e := hana.mustApplyWithOutcome(Expire{st.s.Retention(), []Floor{f}}).Archive.Erasures[0]
+			e := hana.mustApplyWithOutcome(Expire{st.s.Retention(), []Watermark{f}}).Archive.Erasures[0]
 			archived := slices.DeleteFunc(slices.Clone(posted), func(at id.Event) bool {
 				r := archival.Row{Place: chess}
 				r.ID = at
@@ -81,7 +81,7 @@ func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 			hana := st.addUsersToChessRoom("hana")[0]
 			hana.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
 			r, _ := st.s.Rooms().Room(chess)
-			c := Expire{st.s.Retention(), []Floor{{chess, hana.mustApply(Post{Room: chess, Text: "e4"}).Event, r.Keeps, r.Made}}}
+			c := Expire{st.s.Retention(), []Watermark{{chess, hana.mustApply(Post{Room: chess, Text: "e4"}).Event, r.Keeps, r.Made}}}
 			change(hana)
 			st.wantRefused(hana.s.Incarnation, c, BadValue)
 		})
@@ -90,7 +90,7 @@ func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 
 func TestMessageExpiryRefusesCutoffInFuture(t *testing.T) {
 	st := newUpgradedHarness(t)
-	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Floor{{Through: archival.End(st.index + 1)}}}, BadName)
+	st.wantRefused(st.addUsersToChessRoom("hana")[0].s.Incarnation, Expire{st.s.Retention(), []Watermark{{Through: archival.End(st.index + 1)}}}, BadName)
 }
 
 func TestRoomRetentionCannotExceedClusterRetention(t *testing.T) {

@@ -184,7 +184,7 @@ func (t *tx) deleteRoomData(r room.Room, at id.Event) {
 	t.history.Drop(t.Turn, r.Name)
 	t.bans.Drop(t.Turn, r.Name)
 	if r.Keeps > 0 {
-		t.emitExpiry(Floor{Place: r.Name, Made: r.Made, Through: at})
+		t.emitExpiry(Watermark{Place: r.Name, Made: r.Made, Through: at})
 	}
 }
 

@@ -57,14 +57,14 @@ func finishBackgroundWork(t testingT, s archiver.Store) {
 }
 
 // selectAll returns the rows of all pages of q, and the low watermarks of the first page.
-func selectAll(t testingT, s archiver.Store, q archival.Query) (rows []archival.Row, floors []archival.Floor) {
+func selectAll(t testingT, s archiver.Store, q archival.Query) (rows []archival.Row, floors []archival.Watermark) {
 	t.Helper()
 	for first := true; ; first = false {
 		p, err := s.Select(t.Context(), q)
 		must(t, err)
 		rows = append(rows, p.Rows...)
 		if first {
-			floors = slices.SortedFunc(slices.Values(p.Floors), func(a, b archival.Floor) int {
+			floors = slices.SortedFunc(slices.Values(p.Watermarks), func(a, b archival.Watermark) int {
 				return cmp.Or(cmp.Compare(a.Place, b.Place), a.Through.Compare(b.Through))
 			})
 		}

@@ -46,7 +46,7 @@ func (v *readTx) applyErasures(r *archival.Row) bool {
 
 // applyLowWatermarks returns the retention low watermarks that affect the query q. It also narrows q to the messages
 // above those watermarks, so that the query wastes no work on expired rows that have not been purged yet.
-func (v *readTx) applyLowWatermarks(q *archival.Query) []archival.Floor {
+func (v *readTx) applyLowWatermarks(q *archival.Query) []archival.Watermark {
 	original := *q
 	var found []archival.Erasure
 	above := func(place string, after id.Event) id.Event {
@@ -76,7 +76,7 @@ func (v *readTx) applyLowWatermarks(q *archival.Query) []archival.Floor {
 			}
 		}
 	}
-	return original.Floors(found)
+	return original.Watermarks(found)
 }
 
 // hasPendingPurge reports whether any erasure has not been fully purged yet.

@@ -19,7 +19,7 @@ CREATE INDEX IF NOT EXISTS erasures_floor_one ON erasures (one, through) WHERE o
 CREATE INDEX IF NOT EXISTS erasures_floor_other ON erasures (other, through) WHERE other IS NOT NULL AND ` + excludeGuestCleanup
 
 // excludeGuestCleanup is a SQL condition that filters out the erasures created when a guest's conversations end.
-// archival.Query.Floors ignores the same erasures. The condition searches the data column, because no other column
+// archival.Query.Watermarks ignores the same erasures. The condition searches the data column, because no other column
 // has the name of the place.
 const excludeGuestCleanup = "(version != through OR instr(data, CAST('guest:' AS BLOB)) = 0)"
 

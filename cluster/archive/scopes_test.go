@@ -141,7 +141,7 @@ func TestErasingMiddleOfHistoryDoesNotRaiseLowWatermark(t *testing.T) {
 	writeErasures(t, d, archival.Erasure{Version: eventAt(6), Through: eventAt(5)},
 		archival.Erasure{Version: eventAt(20), After: eventAt(10), Through: eventAt(20)})
 	p, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 1})
-	if err != nil || len(p.Floors) != 1 || p.Floors[0].Through != eventAt(5) {
-		t.Errorf("got %v, %v", p.Floors, err)
+	if err != nil || len(p.Watermarks) != 1 || p.Watermarks[0].Through != eventAt(5) {
+		t.Errorf("got %v, %v", p.Watermarks, err)
 	}
 }

@@ -41,7 +41,7 @@ type pageBuilder struct {
 // read adds more rows to the page, and reports whether the yield callback interrupted it. The callback may be nil.
 func (b *pageBuilder) read(v *readTx, yield func() bool) (more bool) {
 	narrowed := b.q
-	b.page.Floors = v.applyLowWatermarks(&narrowed) // recomputed because messages may have expired since the last transaction
+	b.page.Watermarks = v.applyLowWatermarks(&narrowed) // recomputed because messages may have expired since the last transaction
 	if b.walk == nil {
 		b.walk = &rowWalker{q: &narrowed, after: narrowed.After, through: maxEvent(), clauses: queryClauses(&narrowed), budget: b.budget, visit: b.visit}
 		if !b.q.Before.IsZero() {

@@ -102,22 +102,22 @@ func (q *Query) lowerBound(place string) (after id.Event, included bool) {
 // Misses reports whether erasure e truncates the history that the query selects, and returns the resulting low
 // watermark. Erasing one user's messages does not count as truncation. Erasing the log entries that a recovery
 // discarded does not count either, because those entries are not part of this cluster's history.
-func (q *Query) Misses(e Erasure) (Floor, bool) {
+func (q *Query) Misses(e Erasure) (Watermark, bool) {
 	if e.OfRecovery() {
-		return Floor{}, false
+		return Watermark{}, false
 	}
 	after, included := q.lowerBound(e.Place)
 	if e.Place == "" {
 		included = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })
 	}
-	return Floor{Place: e.Place, Through: e.Through}, included && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
+	return Watermark{Place: e.Place, Through: e.Through}, included && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
 }
 
-// Floors returns the low watermarks to report with a page of results. For each place, it selects the highest
+// Watermarks returns the low watermarks to report with a page of results. For each place, it selects the highest
 // watermark that the erasures create. Users can create any number of places, so two rules bound the result. A query
 // that sets Everywhere gets only the cluster-wide watermark. The watermark of a guest's ended conversation is
 // reported only if q.Spans lists that conversation.
-func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
+func (q *Query) Watermarks(erasures []Erasure) (floors []Watermark) {
 	highest := map[string]id.Event{}
 	for _, e := range erasures {
 		named := func(s Span) bool { return s.Place == e.Place }
@@ -129,13 +129,13 @@ func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 		}
 	}
 	for _, place := range slices.Sorted(maps.Keys(highest)) {
-		floors = append(floors, Floor{Place: place, Through: highest[place]})
+		floors = append(floors, Watermark{Place: place, Through: highest[place]})
 	}
 	return floors
 }
 
-// Losses returns a Floor for each range of lost entries that overlaps the query's event range.
-func (q *Query) Losses(lost Ranges) (floors []Floor) {
+// Losses returns a Watermark for each range of lost entries that overlaps the query's event range.
+func (q *Query) Losses(lost Ranges) (floors []Watermark) {
 	for _, r := range lost {
 		f, misses := q.Misses(Erasure{Through: End(r.Through)})
 		f.After = End(r.After)
@@ -204,18 +204,18 @@ type Page struct {
 	Next  id.Event // the last message scanned; zero on the final page
 	Reach id.Wall  // the time of the last message scanned, if the Next field is set
 
-	Floors []Floor // low watermarks for the whole query, in any order; see Query.Floors
+	Watermarks []Watermark // low watermarks for the whole query, in any order; see Query.Watermarks
 }
 
-// Floor is a low watermark. A place's messages may have expired or been lost up to the event in the Through field.
-type Floor struct {
+// Watermark is a low watermark. A place's messages may have expired or been lost up to the event in the Through field.
+type Watermark struct {
 	Place   string // empty for all places
 	Through id.Event
 	After   id.Event // start of the lost range; zero if the watermark marks expiry instead of a loss
 }
 
 // Lost reports whether f marks an accepted data loss rather than expiry. Messages older than a loss may still exist.
-func (f Floor) Lost() bool { return !f.After.IsZero() }
+func (f Watermark) Lost() bool { return !f.After.IsZero() }
 
 // Usage counts the rows that an archive stores under one place name.
 type Usage struct {

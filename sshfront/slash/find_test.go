@@ -126,7 +126,7 @@ func TestHistoryReportsExpiredMessagesOnlyOnOldestPage(t *testing.T) {
 		w.post("bob", "#ops", fmt.Sprint("line ", n))
 	}
 	oldest, _ := w.State.History().First("#ops")
-	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Floors: []fsm.Floor{{Place: "#ops", Through: oldest.Previous()}}})
+	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Watermarks: []fsm.Watermark{{Place: "#ops", Through: oldest.Previous()}}})
 	const cut = "Older messages of #ops are no longer kept."
 	for line, want := range map[string]string{"/history": cut, "/history 20": cut, "/history #ops 2000": cut, "/history 19": olderPageHint} {
 		w.wantAnswer("alice", line, want)

@@ -299,12 +299,12 @@ func TestSearchReportsScannedTimeRange(t *testing.T) {
 	w := newOpsRoom(t)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	w.post("bob", "#ops", "the contract")
-	expired := fsm.Floor{Place: "#ops", Through: archival.End(w.Index)}
+	expired := fsm.Watermark{Place: "#ops", Through: archival.End(w.Index)}
 	w.setClock("10:30:05")
 	for range 20 {
 		w.post("bob", "#ops", "alert")
 	}
-	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Floors: []fsm.Floor{expired}})
+	w.mustApply(w.incs[0], fsm.Expire{Under: w.State.Retention(), Watermarks: []fsm.Watermark{expired}})
 	for typed, want := range map[string]string{
 		"contract":          "\nSearched #ops back to 10:30. Older messages of #ops are no longer kept.",
 		"all contract":      "\nSearched your rooms and DMs back to 10:30. Older messages of #ops are no longer kept.",

@@ -298,8 +298,8 @@ func TestOnlyUnrecoverableArchiveGapCanBeMarkedAsLost(t *testing.T) {
 				a.must(n.Archive().AcceptLoss(a.t.Context(), gaps))
 				for _, n := range []*Node{n, a.Nodes[1], a.Join(member.Voter)} {
 					a.Await("the loss is accepted", func() bool { return n.Archive().Report().Complete() })
-					if texts, p, err := a.archivedTexts(n); !slices.Equal(texts, a.want[10:]) || len(p.Floors) != 1 || p.Floors[0].After != archival.End(gaps[0].After) {
-						a.t.Errorf("%s has %q, floors %v, %v; want what the state has", n.Name, texts, p.Floors, err)
+					if texts, p, err := a.archivedTexts(n); !slices.Equal(texts, a.want[10:]) || len(p.Watermarks) != 1 || p.Watermarks[0].After != archival.End(gaps[0].After) {
+						a.t.Errorf("%s has %q, floors %v, %v; want what the state has", n.Name, texts, p.Watermarks, err)
 					}
 				}
 				a.AwaitVoters(3)

@@ -41,9 +41,9 @@ var errNotWritable = errors.New("the archive cannot be written")
 
 // lowWatermarkAfterRanges returns a low watermark at the end of the last of the given ranges. It also reports whether
 // the query q asks for messages older than that watermark.
-func lowWatermarkAfterRanges(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
+func lowWatermarkAfterRanges(q archival.Query, ranges archival.Ranges) (archival.Watermark, bool) {
 	if len(ranges) == 0 {
-		return archival.Floor{}, false
+		return archival.Watermark{}, false
 	}
 	return q.Misses(archival.Erasure{Through: archival.End(ranges[len(ranges)-1].Through)})
 }
@@ -62,7 +62,7 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 		} else {
 			p, err = a.store.Select(ctx, q)
 		}
-		p.Floors = append(p.Floors, q.Losses(c.Lost)...)
+		p.Watermarks = append(p.Watermarks, q.Losses(c.Lost)...)
 		return err
 	})
 	if err != nil {

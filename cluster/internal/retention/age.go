@@ -40,9 +40,9 @@ func forEachRow(ctx context.Context, a Archive, span archival.Span, before id.Ev
 // lowWatermarksByAge returns the low watermarks below which messages have outlived their room's retention period. If
 // age is not zero, it also applies age as the cluster-wide retention period. The caller sets every field of the
 // elements of rooms except Through, which this function computes.
-func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Floor) (floors []fsm.Floor, err error) {
+func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Watermark) (floors []fsm.Watermark, err error) {
 	if age > 0 {
-		rooms = append(rooms, fsm.Floor{})
+		rooms = append(rooms, fsm.Watermark{})
 	}
 	for _, f := range rooms {
 		period := f.Keeps

@@ -50,7 +50,7 @@ func addMessage(a *memarchive.Archive, n int, place string, stamp id.Wall) {
 	a.Write(archival.Batch{Rows: []archival.Row{{Place: place, Version: m.ID, Message: m}}}, archival.Coverage{})
 }
 
-func applyWatermarks(a *memarchive.Archive, floors []fsm.Floor) {
+func applyWatermarks(a *memarchive.Archive, floors []fsm.Watermark) {
 	for _, f := range floors {
 		a.Write(archival.Batch{Erasures: []archival.Erasure{{Version: f.Through, Place: f.Place, After: f.Made, Through: f.Through}}}, archival.Coverage{})
 	}
@@ -91,15 +91,15 @@ func TestRoomRetentionIgnoresEarlierRoomWithSameName(t *testing.T) {
 	a := new(memarchive.Archive)
 	addMessage(a, 1, "#a", today-9*day)
 	addMessage(a, 3, "#b", today-9*day)
-	room := fsm.Floor{Place: "#a", Keeps: id.Day, Made: event(2)}
-	if floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Floor{room}); len(floors) != 0 {
+	room := fsm.Watermark{Place: "#a", Keeps: id.Day, Made: event(2)}
+	if floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Watermark{room}); len(floors) != 0 {
 		t.Errorf("an empty room has the floors %v", floors)
 	}
 	addMessage(a, 4, "#a", today-2*day)
 	addMessage(a, 5, "#a", today)
-	floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Floor{room})
+	floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Watermark{room})
 	room.Through = event(4)
-	if !slices.Equal(floors, []fsm.Floor{room}) {
+	if !slices.Equal(floors, []fsm.Watermark{room}) {
 		t.Errorf("the floors are %v", floors)
 	}
 }

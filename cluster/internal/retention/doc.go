@@ -1,4 +1,4 @@
-// Package retention determines which archived messages have expired, and proposes low watermarks (fsm.Floor) that
+// Package retention determines which archived messages have expired, and proposes low watermarks (fsm.Watermark) that
 // erase them.
 //
 // # Invariants

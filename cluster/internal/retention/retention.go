@@ -94,12 +94,12 @@ func (x *Expirer) runPass(ctx context.Context) error {
 		return nil
 	}
 	var rules fsm.Retention
-	var rooms []fsm.Floor
+	var rooms []fsm.Watermark
 	x.machine.View(func(s *fsm.State) {
 		rules = s.Retention()
 		for _, r := range s.Rooms().Rooms() {
 			if r.Keeps > 0 {
-				rooms = append(rooms, fsm.Floor{Place: r.Name, Keeps: r.Keeps, Made: r.Made})
+				rooms = append(rooms, fsm.Watermark{Place: r.Name, Keeps: r.Keeps, Made: r.Made})
 			}
 		}
 	})
@@ -127,7 +127,7 @@ func (x *Expirer) enforceSizeLimit(ctx context.Context, rules fsm.Retention) err
 	if len(cuts) == 0 {
 		return err
 	}
-	for chunk := range slices.Chunk(cuts, fsm.MaxFloors) {
+	for chunk := range slices.Chunk(cuts, fsm.MaxWatermarks) {
 		if err := x.proposeLowWatermarks(ctx, rules, evictionWatermarks(chunk)); err != nil {
 			return err
 		}
@@ -170,16 +170,18 @@ func (x *Expirer) logClockJump(ahead id.Wall) {
 func (x *Expirer) wallClock() id.Wall { return base.WallTime(x.env.Clock) }
 
 // proposeLowWatermarks proposes the given watermarks repeatedly until this node's state has no messages below them.
-func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, floors []fsm.Floor) error {
-	for chunk := range slices.Chunk(floors, fsm.MaxFloors) {
+func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, floors []fsm.Watermark) error {
+	for chunk := range slices.Chunk(floors, fsm.MaxWatermarks) {
 		for len(chunk) > 0 {
 			proposeCtx, cancel := x.timing.WithTimeout(ctx, proposeTimeout)
-			answer, err := x.hooks.Propose(proposeCtx, fsm.Expire{Under: rules, Floors: slices.Clone(chunk)})
+			answer, err := x.hooks.Propose(proposeCtx, fsm.Expire{Under: rules, Watermarks: slices.Clone(chunk)})
 			cancel()
 			if err != nil || answer.Code != fsm.OK {
 				return errRetryLater
 			}
-			x.machine.View(func(s *fsm.State) { chunk = slices.DeleteFunc(chunk, func(f fsm.Floor) bool { return !s.HasBelow(f) }) })
+			x.machine.View(func(s *fsm.State) {
+				chunk = slices.DeleteFunc(chunk, func(f fsm.Watermark) bool { return !s.HasBelow(f) })
+			})
 		}
 	}
 	return nil

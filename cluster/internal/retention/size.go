@@ -158,9 +158,9 @@ func countEvictedMessages(evictions []eviction) (n int64) {
 	return n
 }
 
-func evictionWatermarks(evictions []eviction) (floors []fsm.Floor) {
+func evictionWatermarks(evictions []eviction) (floors []fsm.Watermark) {
 	for _, c := range evictions {
-		floors = append(floors, fsm.Floor{Place: c.usage.Place, Through: c.through})
+		floors = append(floors, fsm.Watermark{Place: c.usage.Place, Through: c.through})
 	}
 	return floors
 }

@@ -153,7 +153,7 @@ func (c *Cursor) Next(b Budget) (rows []archival.Row, missing Missing) {
 		atGap := b.StopAtGap && c.remaining.Forward && p.truncateAtGap(c.remaining.After)
 		c.consumePage(&p, &got)
 		c.advance(p)
-		missing.Add(Missing{Gaps: c.gaps.newGaps(c.remaining, c.done, p.Floors), Unavailable: p.err})
+		missing.Add(Missing{Gaps: c.gaps.newGaps(c.remaining, c.done, p.Watermarks), Unavailable: p.err})
 		if atGap || got.work >= cmp.Or(b.Work, DefaultWork) || time.Since(began) > maxTime {
 			break
 		}
@@ -250,7 +250,7 @@ func (c *Cursor) advance(p page) {
 // truncateAtGap cuts off a forward page at the first gap that begins after the given event. It reports whether the
 // page was truncated.
 func (p *page) truncateAtGap(after id.Event) (ended bool) {
-	for _, f := range p.Floors {
+	for _, f := range p.Watermarks {
 		if f.After.After(after) && (p.Next.IsZero() || !f.After.After(p.Next)) {
 			p.Rows = slices.DeleteFunc(p.Rows, func(row archival.Row) bool { return row.ID.After(f.After) })
 			p.Next, ended = f.After, true

@@ -12,7 +12,7 @@ import (
 )
 
 // Gap is a range of events in which messages may have expired or been lost. It applies to one place or to all places.
-type Gap = archival.Floor
+type Gap = archival.Watermark
 
 // gapFilter decides which gaps in the history a cursor reports to its caller.
 type gapFilter struct {
@@ -22,7 +22,7 @@ type gapFilter struct {
 
 // newGaps returns the gaps that a cursor has reached for the first time, newest first. It omits gaps outside the
 // query's time range. The remaining parameter is the part of the query that an unfinished cursor has yet to scan.
-func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Floor) (gaps []Gap) {
+func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Watermark) (gaps []Gap) {
 	if f == nil {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Floor)
 
 // isCoveredByExpiry reports whether the messages that q would select from gap g have expired anyway, because floors
 // contains a later low watermark that applies to them.
-func isCoveredByExpiry(g Gap, q Query, floors []archival.Floor) bool {
+func isCoveredByExpiry(g Gap, q Query, floors []archival.Watermark) bool {
 	onePlace := len(q.Places) == 1 && !q.Conversations && !q.Everywhere
 	if !onePlace && !g.Lost() {
 		return false
@@ -110,8 +110,8 @@ func (r Reader) historyStart(after id.Event, since id.Wall) (oldest history.Mess
 		defer cancel()
 		q := archival.Query{Everywhere: true, After: after, Forward: true, Limit: 1}
 		p, _ := r.Archive.Select(ctx, q) // errors are reported when the individual places are read
-		gaps = p.Floors
-		for _, f := range p.Floors {
+		gaps = p.Watermarks
+		for _, f := range p.Watermarks {
 			q.After = q.After.Max(f.Through)
 		}
 		if len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {

@@ -103,7 +103,7 @@ func (r Reader) readPage(q archival.Query) page {
 			return r.filterReadable(page{Page: p.Page})
 		}
 	}
-	p.Floors = view.floors
+	p.Watermarks = view.watermarks
 	return r.filterReadable(p)
 }
 
@@ -164,8 +164,8 @@ func (r Reader) filterReadable(p page) page {
 		})
 	}
 	p.Rows = rows
-	var floors []archival.Floor
-	for some := range slices.Chunk(p.Floors, itemsPerLock) {
+	var floors []archival.Watermark
+	for some := range slices.Chunk(p.Watermarks, itemsPerLock) {
 		r.View(func(st *fsm.State) {
 			for _, f := range some {
 				if !r.isOrphanedConversation(st, f.Place) {
@@ -174,7 +174,7 @@ func (r Reader) filterReadable(p page) page {
 			}
 		})
 	}
-	p.Floors = floors
+	p.Watermarks = floors
 	return p
 }
 

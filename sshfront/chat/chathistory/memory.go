@@ -24,9 +24,9 @@ const maxSearchWork = 64 << 10
 
 // memoryView holds the in-memory messages that are relevant to a query.
 type memoryView struct {
-	query  archival.Query // restricted to readable spans, and excluding ignored users
-	logs   []archival.Log // non-empty message lists within the query's event range
-	floors []archival.Floor
+	query      archival.Query // restricted to readable spans, and excluding ignored users
+	logs       []archival.Log // non-empty message lists within the query's event range
+	watermarks []archival.Watermark
 
 	// completeFrom is the event from which all messages are in memory. It is zero if the entire range of the query is
 	// in memory.
@@ -101,7 +101,7 @@ func (v *memoryView) addSpan(st *fsm.State, s archival.Span) {
 	default:
 		v.completeFrom = v.completeFrom.Max(before)
 		if st.HistoryCut(s.Place, after) {
-			v.floors = append(v.floors, archival.Floor{Place: s.Place, Through: before.Previous()})
+			v.watermarks = append(v.watermarks, archival.Watermark{Place: s.Place, Through: before.Previous()})
 		}
 	}
 	v.addLog(archival.Log{Place: s.Place, Messages: st.History().After(s.Place, after)})
@@ -124,8 +124,8 @@ func (v *memoryView) addLog(l archival.Log) {
 func (v *memoryView) markIncomplete(st *fsm.State, after id.Event) {
 	v.completeFrom = maxEvent()
 	if oldest, full := st.HistoryBegins(); full && oldest.ID.After(after.Next()) {
-		if floor := (archival.Floor{Through: oldest.ID.Previous()}); !slices.Contains(v.floors, floor) {
-			v.floors = append(v.floors, floor)
+		if floor := (archival.Watermark{Through: oldest.ID.Previous()}); !slices.Contains(v.watermarks, floor) {
+			v.watermarks = append(v.watermarks, floor)
 		}
 	}
 }

@@ -271,9 +271,9 @@ func (r *placeSim) doStep(s placeStep) {
 		synctest.Wait()
 		r.bobSession = r.attach("bob")
 	case "expire":
-		floor := fsm.Floor{Place: []string{"", resolvePlace(s.Place)}[s.Pick%2], Through: r.messages[len(r.messages)/2].id}
+		floor := fsm.Watermark{Place: []string{"", resolvePlace(s.Place)}[s.Pick%2], Through: r.messages[len(r.messages)/2].id}
 		a := fsm.Answer{Code: fsm.OK, Event: id.Event{Index: r.w.Log.Index + 1}} // the result of Expire carries no event ID
-		r.w.MustApply(r.w.N2.Inc, fsm.Expire{Under: r.w.Leader.Retention(), Floors: []fsm.Floor{floor}})
+		r.w.MustApply(r.w.N2.Inc, fsm.Expire{Under: r.w.Leader.Retention(), Watermarks: []fsm.Watermark{floor}})
 		r.texts.recordRemoval(a, func(m placeMessage) bool {
 			return !m.id.After(floor.Through) && (floor.Place == "" || floor.Place == m.place)
 		})

@@ -122,7 +122,7 @@ func (w *Cluster) Select(ctx context.Context, q archival.Query) (archival.Page, 
 		w.BeforeSelect()
 	}
 	p, err := w.Log.Archive.Select(ctx, q)
-	p.Floors = append(p.Floors, q.Losses(w.Lost)...)
+	p.Watermarks = append(p.Watermarks, q.Losses(w.Lost)...)
 	return p, err
 }
 
@@ -316,7 +316,7 @@ func (w *Cluster) ExpireEvicted(place string) {
 	var oldest id.Event
 	w.N1.View(func(st *fsm.State) { oldest, _ = st.History().First(place) })
 	under := fsm.Query(w.N1.View, (*fsm.State).Retention)
-	w.MustApply(w.N1.Inc, fsm.Expire{Under: under, Floors: []fsm.Floor{{Place: place, Through: oldest.Previous()}}})
+	w.MustApply(w.N1.Inc, fsm.Expire{Under: under, Watermarks: []fsm.Watermark{{Place: place, Through: oldest.Previous()}}})
 }
 
 // NickStatus returns the current lease status of a nickname.

@@ -94,7 +94,7 @@ func (a *Archive) Select(_ context.Context, q archival.Query) (p archival.Page, 
 	if a.fault != nil {
 		return p, a.fault
 	}
-	p.Floors = q.Floors(a.erasures)
+	p.Watermarks = q.Watermarks(a.erasures)
 	walk := slices.Backward(a.rows)
 	if q.Forward {
 		walk = slices.All(a.rows)

@@ -130,7 +130,7 @@ func (w *Writer) perform(kind ledger.Kind) {
 	case ledger.Expire:
 		old := w.posted[w.rand.IntN(1+len(w.posted)/3)]
 		op.Place, op.Through = old.place, int64(old.id.Index)
-		expire := fsm.Expire{Floors: []fsm.Floor{{Place: old.place, Through: archival.End(old.id.Index)}}}
+		expire := fsm.Expire{Watermarks: []fsm.Watermark{{Place: old.place, Through: archival.End(old.id.Index)}}}
 		w.node.View(func(s *fsm.State) { expire.Under = s.Retention() })
 		w.propose(&op, expire)
 	default:
