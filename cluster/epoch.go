@@ -101,7 +101,7 @@ func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
 func (q *Sequel) Coverage(c archival.Coverage) archival.Coverage {
 	c.Gaps = c.Gaps.With(archival.Range{After: c.Through, Through: q.Entries.Through})
 	c.Through = q.Entries.Through
-	return c.Filled(q.Entries)
+	return c.Backfilled(q.Entries)
 }
 
 // Code implements wire.Coded.

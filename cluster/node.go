@@ -236,7 +236,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.view.WatchLeader(ctx, n.onLeaderChanged) },
 		func() { n.peers.PersistAddresses(ctx, n.store.Write) },
 		func() { n.archiver.Run(ctx) },
-		func() { n.archiver.Fill(ctx, others) },
+		func() { n.archiver.RunBackfill(ctx, others) },
 		func() { n.archiver.MonitorBackpressure(ctx, others, n.seats.Backpressure.SetReason) },
 		func() { n.authorizer.Run(ctx) },
 		func() { n.trans.Run(ctx) },

@@ -118,8 +118,8 @@ func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
 // Accepted returns the log entries whose loss has been accepted. It omits entries that are also in Gaps or Holes.
 func (c Coverage) Accepted() Ranges { return c.Lost.Without(c.Lacks()...) }
 
-// Filled returns the coverage after the archive has received all rows and erasures of the given entries.
-func (c Coverage) Filled(entries ...Range) Coverage {
+// Backfilled returns the coverage after the archive has received all rows and erasures of the given entries.
+func (c Coverage) Backfilled(entries ...Range) Coverage {
 	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}
 }
 

@@ -52,7 +52,7 @@ func (s *initialClusterData) prepareDataDir(dir string, self id.Node, c nodeConf
 		}
 		s.applied = state.Applied()
 	}
-	if c.Fills {
+	if c.Backfills {
 		return nil
 	}
 	if s.archiveDir != "" {

@@ -32,7 +32,7 @@ import (
 type nodeConfig struct {
 	Name, Peer     string
 	Bootstrap      bool
-	Fills          bool // the node starts without an archive, and its backfill is measured
+	Backfills      bool // the node starts without an archive, and its backfill is measured
 	Key, Authority []byte
 }
 
@@ -62,7 +62,7 @@ func (g *processGroup) addNodes(count int, seed *initialClusterData) error {
 		}
 		i := len(g.nodes)
 		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Bootstrap: i == 0, Authority: g.authority}
-		c.Fills = i > 0 && seed != nil && seed.archiveDir == ""
+		c.Backfills = i > 0 && seed != nil && seed.archiveDir == ""
 		if c.Key, err = key.MarshalPEM(); err != nil {
 			return err
 		}
@@ -105,11 +105,11 @@ func runNode(dir string) error {
 	defer stop()
 	done := make(chan error, 1)
 	all := commandHandlers{}
-	if c.Fills {
+	if c.Backfills {
 		all["fill-rate"] = withDurationArg(watchBackfill(n.Archive()))
 	}
 	go func() { done <- n.Run(ctx) }()
-	if c.Fills { // do not wait for Ready, which fires only after the backfill
+	if c.Backfills { // do not wait for Ready, which fires only after the backfill
 		go serveParent(all)
 		return <-done
 	}

@@ -35,7 +35,7 @@ type Archiver struct {
 	highTraffic     base.Signal   // signaled when so much was queued that the other nodes' queues may be full
 	copied          base.Signal   // signaled when rows or erasures were backfilled into the store
 
-	others     atomic.Pointer[Others] // access to the peers and the raft log; nil until Archiver.Fill starts
+	others     atomic.Pointer[Others] // access to the peers and the raft log; nil until Archiver.RunBackfill starts
 	checkAhead func() error           // returns ErrAhead if the archive is newer than the raft log
 
 	coverageWanted atomic.Bool // Run must store the coverage; set by OnApplied and OnPeerReport
@@ -181,7 +181,7 @@ func (a *Archiver) writtenCoverageLocked() archival.Coverage {
 // truncateCoverage returns the part of c up to and including index.
 func truncateCoverage(c archival.Coverage, index id.Index) archival.Coverage {
 	c.Through = index
-	return c.Filled(archival.Range{After: index, Through: maxIndex})
+	return c.Backfilled(archival.Range{After: index, Through: maxIndex})
 }
 
 // notifyLocked wakes the callers of await.

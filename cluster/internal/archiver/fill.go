@@ -92,8 +92,8 @@ func (f *backfiller) beginRound() {
 	}
 }
 
-// Fill fills gaps and holes, checks the archive for damage, and compares it with the other nodes, until ctx is done.
-func (a *Archiver) Fill(ctx context.Context, others Others) {
+// RunBackfill fills gaps and holes, checks the archive for damage, and compares it with the other nodes, until ctx is done.
+func (a *Archiver) RunBackfill(ctx context.Context, others Others) {
 	if a.store == nil {
 		return
 	}
@@ -251,7 +251,7 @@ func (f *backfiller) nodeName(node id.Node) string {
 func (f *backfiller) storeBatch(ctx context.Context, b archival.Batch, covered archival.Ranges) error {
 	defer f.a.copied.Notify()
 	return f.a.modifyIfUndamaged(ctx, f.repairGen, func() error {
-		return f.a.writeBatch(b, 0, func(c *archival.Coverage) { *c = c.Filled(covered...) })
+		return f.a.writeBatch(b, 0, func(c *archival.Coverage) { *c = c.Backfilled(covered...) })
 	})
 }
 

@@ -157,7 +157,7 @@ func (r *Readiness) notReadyReason() string {
 	if !r.env.Ready.IsSet() { // the node does not know its archive's gaps until it has caught up
 		return "it is catching up with the leader"
 	}
-	if r.cluster.Archive().Filling() {
+	if r.cluster.Archive().Backfilling() {
 		return "it is copying the archive from the other nodes"
 	}
 	return ""

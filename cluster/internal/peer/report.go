@@ -85,8 +85,8 @@ type Archive struct {
 // corruption).
 func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
 
-// Filling reports whether the archive has a gap that may still be backfilled from another member.
-func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
+// Backfilling reports whether the archive has a gap that may still be backfilled from another member.
+func (a Archive) Backfilling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
 
 // Seeking reports whether the archive has a gap or a hole that may still be backfilled from another member.
 func (a Archive) Seeking() bool { return len(a.Lacks().Without(a.Unfillable...)) > 0 }

@@ -90,7 +90,7 @@ var errRetryLater = errors.New("retention has to wait")
 func (x *Expirer) runPass(ctx context.Context) error {
 	steady := x.clock.read(x.wallClock(), x.env.Clock.Boot())
 	own := x.hooks.Report()
-	if !x.view.IsLeader() || !own.Kept || (own.Filling() && own.Waits == "") {
+	if !x.view.IsLeader() || !own.Kept || (own.Backfilling() && own.Waits == "") {
 		return nil
 	}
 	var rules fsm.Retention

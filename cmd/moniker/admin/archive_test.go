@@ -43,7 +43,7 @@ func (r *fakeRepairer) Check(context.Context) (string, error) {
 
 func (r *fakeRepairer) markBackfilled(entries archival.Ranges) {
 	r.changes++
-	r.report.Coverage = r.report.Filled(entries...)
+	r.report.Coverage = r.report.Backfilled(entries...)
 	r.report.Unfillable = r.report.Unfillable.Without(entries...)
 }
 

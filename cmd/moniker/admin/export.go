@@ -141,7 +141,7 @@ func (c *call) completeArchiveHint(ctx context.Context) string {
 			return "Run this on " + n.Name + ", whose archive is complete."
 		}
 	}
-	if own := localArchiveFromStatus(s); len(own.Gaps) > 0 && !own.Filling() {
+	if own := localArchiveFromStatus(s); len(own.Gaps) > 0 && !own.Backfilling() {
 		return "No node can fill the gap.\n" + archivetext.MissingMessagesHint
 	}
 	return "No node that answers has a complete archive. To see what they wait for: moniker admin status"

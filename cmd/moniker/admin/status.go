@@ -452,7 +452,7 @@ func formatArchiveStatus(s cluster.Status) (lines string) {
 		switch a, of := n.Archive, "The archive of "+n.Name; {
 		case a.Trouble != "":
 			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
-		case a.Filling(): // print nothing here, because formatArchiveGaps describes an archive that is backfilling
+		case a.Backfilling(): // print nothing here, because formatArchiveGaps describes an archive that is backfilling
 		case a.Queued >= 50:
 			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
 		case a.Unindexed >= unindexedWarningThreshold:

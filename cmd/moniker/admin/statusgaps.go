@@ -23,9 +23,9 @@ func (c *call) formatArchiveGaps(ctx context.Context, nodes ...cluster.NodeStatu
 			continue
 		}
 		switch {
-		case a.Filling() && a.Waits == "":
+		case a.Backfilling() && a.Waits == "":
 			lines += fmt.Sprintf("%s is backfilling, and has %s so far.\n", of, render.Plural(int(a.Messages), "message"))
-		case a.Filling():
+		case a.Backfilling():
 			lines += of + " has a gap that cannot be filled yet.\n"
 		}
 		if holes := a.Holes.Without(a.Unfillable...); len(holes) > 0 {

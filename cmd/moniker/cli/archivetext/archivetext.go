@@ -36,9 +36,9 @@ func DescribeProblem(a cluster.ArchiveReport) string {
 	switch {
 	case len(a.Gaps.Within(a.Unfillable)) > 0:
 		return "has a gap that no node can fill"
-	case a.Filling() && a.Waits != "":
+	case a.Backfilling() && a.Waits != "":
 		return "has a gap that cannot be filled yet"
-	case a.Filling():
+	case a.Backfilling():
 		return "is backfilling"
 	case len(a.Unfillable) > 0:
 		return "lacks damaged messages that no node has"
