@@ -120,7 +120,7 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby",
 				Text: "a line of some sixty bytes, as people write them on any day"}
 			if withIdempotencyKey {
-				p.Line = fmt.Sprint(n, i)
+				p.IdempotencyKey = fmt.Sprint(n, i)
 			}
 			body = st.nextProposal(a.Session.Incarnation, p).Encode(body)
 		}

@@ -58,7 +58,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		// each table can still grow after that limit is reached.
 		table.Names:       limit(setting.LimitPeopleBytes),
 		table.Sessions:    limit(setting.LimitAllSessions) * session, // includes the idle status of each session
-		table.People:      users * people.FewLines * 72,
+		table.People:      users * people.FewKeyedPosts * 72,
 		table.Rooms:       limit(setting.LimitAllRooms) * 4 * limit(setting.LimitTopic),
 		table.Reads:       2 * conversations * read,
 		table.Bans:        limit(setting.LimitBans) * (500 + 4*text + ban.MaxReason),
@@ -251,8 +251,8 @@ func fillStrategies() map[string]func(*stateFiller) {
 			})
 		},
 		"message ids": func(m *stateFiller) {
-			m.repeatForAllUsers(people.Lines, func(i, k int) {
-				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", Line: fmt.Sprintf("%0*d", people.MaxLine, k)})
+			m.repeatForAllUsers(people.MaxKeyedPosts, func(i, k int) {
+				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", IdempotencyKey: fmt.Sprintf("%0*d", people.MaxIdempotencyKey, k)})
 			})
 		},
 	}
@@ -299,7 +299,7 @@ func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
 			m.logInUsers(40_000 / scale)
 			fill(m)
 			m.repeatForAllUsers(1, func(i, _ int) { // users can still post and open a second session in a full state
-				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", Line: "a line"})
+				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", IdempotencyKey: "a line"})
 				m.enqueue(Attach{Session: m.session(i + 1<<20), Identity: m.identity(i), Nick: m.longNick(i)})
 			})
 			m.fillHistory()

@@ -169,7 +169,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	al.mustApply(joinCommand(id.Session{}, 0, "#other"))
 	al.mustApply(Invite{Room: "#other", Who: zoe.who})
 	stays := al.mustApply(Post{Room: "#r", Text: "stays"}).Event
-	posted := zoe.mustApply(Post{Room: "#r", Text: "zsecret", Line: "zsecret"}).Event
+	posted := zoe.mustApply(Post{Room: "#r", Text: "zsecret", IdempotencyKey: "zsecret"}).Event
 	al.mustApply(Post{Room: "#r", Text: "a reply", ReplyTo: posted})
 	al.mustApply(React{Place: "#r", Of: stays, Text: "+1", On: true})
 	al.mustApply(Post{To: "zoe", Text: "zsecret to her"})
@@ -200,7 +200,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	zoe.wantRefused(Post{Room: room.Lobby, Text: "late"}, NoSession)
 	st.wantNick("zoe", lease.Free, "")
 	again := st.logIn("zoe", ForUser)
-	again.mustApply(Post{Room: room.Lobby, Text: "anew", Line: "zsecret"})
+	again.mustApply(Post{Room: room.Lobby, Text: "anew", IdempotencyKey: "zsecret"})
 	st.wantArchivedTexts("stays", "a reply", "anew")
 	if !st.s.Forgotten(zoe.who, zoe.token) || st.s.Forgotten(zoe.who, again.token) || st.s.Forgotten(al.who, al.token) {
 		t.Error("the state does not tell the erased sessions from the others")

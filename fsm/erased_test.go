@@ -16,7 +16,7 @@ func (st *harness) applyAndCheckErasedIndex(want bool, c Command) Answer {
 func TestStateTracksLogIndexOfLastErasure(t *testing.T) {
 	st := newUpgradedHarness(t)
 	a, _, at, _ := st.createRoomWithAliceAndBob()
-	post := Post{Session: a, Token: at, Room: "#r", Text: "first", Line: "1"}
+	post := Post{Session: a, Token: at, Room: "#r", Text: "first", IdempotencyKey: "1"}
 	posted := st.applyAndCheckErasedIndex(false, post).Event
 	st.applyAndCheckErasedIndex(false, post)
 	st.applyAndCheckErasedIndex(false, React{a, at, "#r", posted, "+1", true})

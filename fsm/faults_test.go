@@ -553,8 +553,8 @@ func ignoreSequenceGaps(r *faultyReplica, e Entry) Outcome {
 
 func ignoreIdempotencyKeys(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
-		if c, ok := p.Command.(Post); ok && c.Line != "" {
-			c.Line = fmt.Sprint(r.index, ".", p.Number)
+		if c, ok := p.Command.(Post); ok && c.IdempotencyKey != "" {
+			c.IdempotencyKey = fmt.Sprint(r.index, ".", p.Number)
 			p.Command = c
 		}
 		return p

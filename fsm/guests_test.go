@@ -24,7 +24,7 @@ func newHarnessWithGuest(t *testing.T) (st *harness, guestSession id.Session, to
 	token = st.attach(guestSession, carol, nick("carol")).Token
 	aliceToken := st.attach(sessionID(incB, 1), alice, nick("alice")).Token
 	st.mustApply(incA, joinCommand(guestSession, token, "#visit"))
-	st.mustApply(incA, Post{Session: guestSession, Token: token, Room: "#lobby", Text: "hello", Line: "l"})
+	st.mustApply(incA, Post{Session: guestSession, Token: token, Room: "#lobby", Text: "hello", IdempotencyKey: "l"})
 	st.mustApply(incA, Post{Session: guestSession, Token: token, To: "alice", Text: "psst"})
 	st.mustApply(incB, Post{Session: sessionID(incB, 1), Token: aliceToken, To: "carol", Text: "go"})
 	st.mustApply(incA, SetOwn{guestSession, token, "bio", "on a visit"})

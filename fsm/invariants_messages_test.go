@@ -17,10 +17,10 @@ func TestSnapshotIsUnaffectedByLaterEntries(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	a := st.attach(sessionID(incB, 1), bob, nick("bob"))
-	st.mustApply(incB, Post{Session: sessionID(incB, 1), Token: a.Token, To: "alice", Text: "psst", Line: "1"})
+	st.mustApply(incB, Post{Session: sessionID(incB, 1), Token: a.Token, To: "alice", Text: "psst", IdempotencyKey: "1"})
 	im := st.s.Image()
 	want := st.s.Digest()
-	st.mustApply(incB, Post{Session: sessionID(incB, 1), Token: a.Token, Room: "#lobby", Text: "later", Line: "2"})
+	st.mustApply(incB, Post{Session: sessionID(incB, 1), Token: a.Token, Room: "#lobby", Text: "later", IdempotencyKey: "2"})
 	back, err := Restore(im.Encode())
 	if err != nil {
 		t.Fatal(err)
@@ -162,7 +162,7 @@ func TestIdempotencyKeyDeduplicatesPostsAcrossNodes(t *testing.T) {
 	st := newHarness(t)
 	token := st.attach(sessionID(incA, 1), alice, nick("alice")).Token
 	post := func(s id.Session, line string) Answer {
-		return st.mustApply(s.Incarnation, Post{Session: s, Token: token, Room: "#lobby", Text: "x", Line: line})
+		return st.mustApply(s.Incarnation, Post{Session: s, Token: token, Room: "#lobby", Text: "x", IdempotencyKey: line})
 	}
 	posted := post(sessionID(incA, 1), "l0")
 	st.mustApply(0, Exit{incA})
@@ -171,7 +171,7 @@ func TestIdempotencyKeyDeduplicatesPostsAcrossNodes(t *testing.T) {
 		t.Fatalf("said again as %+v", a)
 	}
 	st.reloadFromSnapshot()
-	for i := 1; i < people.Lines; i++ {
+	for i := 1; i < people.MaxKeyedPosts; i++ {
 		post(sessionID(incB, 1), fmt.Sprint("l", i))
 	}
 	if a := post(sessionID(incB, 1), "l0"); a.Event != posted.Event {
@@ -186,7 +186,7 @@ func TestIdempotencyKeyDeduplicatesPostsAcrossNodes(t *testing.T) {
 		t.Fatal("a line without an id was taken for another")
 	}
 	bobToken := st.attach(sessionID(incB, 2), bob, nick("bob")).Token
-	a := st.mustApply(incB, Post{Session: sessionID(incB, 2), Token: bobToken, Room: "#lobby", Text: "x", Line: "one more"})
+	a := st.mustApply(incB, Post{Session: sessionID(incB, 2), Token: bobToken, Room: "#lobby", Text: "x", IdempotencyKey: "one more"})
 	if a.Event.Index != st.index {
 		t.Fatal("bob's line was taken for alice's")
 	}

@@ -144,5 +144,5 @@ func (w *level1Workload) randomLevel1Command() Command {
 			return SetAway{s, token, true, "away"}
 		}
 	}
-	return Post{Session: s, Token: token, Room: w.randomRoom(), Text: fmt.Sprintf("%0*d", 1+w.rand.IntN(900), 0), Line: fmt.Sprint(w.rand.IntN(9))}
+	return Post{Session: s, Token: token, Room: w.randomRoom(), Text: fmt.Sprintf("%0*d", 1+w.rand.IntN(900), 0), IdempotencyKey: fmt.Sprint(w.rand.IntN(9))}
 }

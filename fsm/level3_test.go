@@ -139,7 +139,7 @@ func TestRecreatedRoomInheritsNoState(t *testing.T) {
 			u.mustApply(enter)
 		}
 		tea.mustApply(SetBot{Bot: true, Commands: []bot.Command{{Name: "remind"}}})
-		secret := Post{Room: name, Text: "the offer is 40 million", Line: "line"}
+		secret := Post{Room: name, Text: "the offer is 40 million", IdempotencyKey: "line"}
 		posted := owner.mustApply(secret).Event
 		st.mustApply(banned.s.Incarnation, Detach{Session: banned.s})
 		for _, c := range []sessionCommand{

@@ -18,18 +18,18 @@ import (
 // Post sends a message to a room, or a direct message to the owner of a nickname, who may be offline. It is refused
 // unless Token is the current fencing token of the session's nickname, so that a partitioned node cannot post under a
 // nickname that has a new owner. It is also refused if State.CannotPost is true, or if the sender exceeds the room's slow
-// mode rate. A retry with the same idempotency key (Line) returns the original answer.
+// mode rate. A retry with the same idempotency key (IdempotencyKey) returns the original answer.
 type Post struct {
-	Session id.Session
-	Token   id.Token
-	Room    string      // the room, such as "#lobby"; empty for a direct message
-	To      string      // the normalised nickname of the recipient of a direct message
-	Owner   id.Identity // the expected owner of the recipient's nickname; if set, the post is refused when the owner differs
-	Emote   bool
-	Text    string
-	Line    string // an optional idempotency key chosen by the sender, so that a retry is not posted twice
-	Form    Form
-	ReplyTo id.Event // the message being replied to, which must still exist in the same place; requires level 3
+	Session        id.Session
+	Token          id.Token
+	Room           string      // the room, such as "#lobby"; empty for a direct message
+	To             string      // the normalised nickname of the recipient of a direct message
+	Owner          id.Identity // the expected owner of the recipient's nickname; if set, the post is refused when the owner differs
+	Emote          bool
+	Text           string
+	IdempotencyKey string // an optional idempotency key chosen by the sender, so that a retry is not posted twice
+	Form           Form
+	ReplyTo        id.Event // the message being replied to, which must still exist in the same place; requires level 3
 }
 
 // Form is a set of flags that control how the text of a message is interpreted.
@@ -64,7 +64,7 @@ func (c Post) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	x.Bool(&c.Emote)
 	wire.String(x, &c.Text, history.MaxText)
-	wire.String(x, &c.Line, people.MaxLine)
+	wire.String(x, &c.IdempotencyKey, people.MaxIdempotencyKey)
 	wire.AddedPair(x, &c.Form, &c.ReplyTo, c.ReplyTo.Code)
 	return c
 }
@@ -86,7 +86,7 @@ func (c Post) run(t *tx) Answer {
 	if c.Text == "" || (c.Room == "") == (c.To == "") {
 		return refuse(BadName)
 	}
-	if at, isRetry := t.people.Said(s.Identity, c.Line); isRetry && c.Line != "" {
+	if at, isRetry := t.people.Said(s.Identity, c.IdempotencyKey); isRetry && c.IdempotencyKey != "" {
 		t.markErasedOnRetry(at)
 		return okWithEvent(at)
 	}
@@ -105,7 +105,7 @@ func (c Post) run(t *tx) Answer {
 	}
 	t.tryAlerts(&e, c)
 	t.lease.Touch(t.Turn, s)
-	at := t.appendMessage(e, c.Line)
+	at := t.appendMessage(e, c.IdempotencyKey)
 	if t.presence.ClearIdle(t.Turn, s.ID) { // posting clears the session's idle status
 		t.emitPresence(s.Identity, s.ID)
 	}
@@ -176,11 +176,11 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		}
 	}
 	if idempotencyKey != "" {
-		limit := people.Lines
+		limit := people.MaxKeyedPosts
 		if t.isUserDataFull() {
-			limit = people.FewLines
+			limit = people.FewKeyedPosts
 		}
-		t.people.Say(t.Turn, e.Identity, people.Line{ID: idempotencyKey, At: at}, limit)
+		t.people.Say(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
 	}
 	return at
 }

@@ -297,9 +297,9 @@ func (o *observer) checkPosts(t *observedEntry) {
 }
 
 func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
-	before := people.Line{ID: c.Line, At: a.Event}
+	before := people.KeyedPost{ID: c.IdempotencyKey, At: a.Event}
 	for _, lines := range o.idempotencyKeys {
-		if c.Line != "" && slices.Contains(lines, before) {
+		if c.IdempotencyKey != "" && slices.Contains(lines, before) {
 			return // a retry with the same idempotency key
 		}
 	}
@@ -321,7 +321,7 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 	if e.Token != c.Token || e.Session != c.Session {
 		o.recordViolation(fenced, "%v says something under token %d, and it is told as %v's under %d", c.Session, c.Token, e.Session, e.Token)
 	}
-	if c.Line == "" {
+	if c.IdempotencyKey == "" {
 		return
 	}
 	if t.deletedUsers[e.Identity].After(e.ID) {
@@ -330,12 +330,12 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 	}
 	mine := o.idempotencyKeys[e.Identity]
 	for _, l := range mine {
-		if l.ID == c.Line {
-			o.recordViolation(exactlyOnce, "%s says line %s at %v and said it at %v", e.Identity, c.Line, e.ID, l.At)
+		if l.ID == c.IdempotencyKey {
+			o.recordViolation(exactlyOnce, "%s says line %s at %v and said it at %v", e.Identity, c.IdempotencyKey, e.ID, l.At)
 		}
 	}
-	mine = append(mine, people.Line{ID: c.Line, At: e.ID})
-	o.idempotencyKeys[e.Identity] = mine[max(0, len(mine)-people.Lines):]
+	mine = append(mine, people.KeyedPost{ID: c.IdempotencyKey, At: e.ID})
+	o.idempotencyKeys[e.Identity] = mine[max(0, len(mine)-people.MaxKeyedPosts):]
 }
 
 // checkHistory checks that a place has all its newest messages, in order.

@@ -45,8 +45,8 @@ type observer struct {
 	sessions         map[id.Session]sessionRecord
 	incs             map[id.Incarnation]*incarnationRecord
 	messages         map[string][]messageRecord
-	idempotencyKeys  map[id.Identity][]people.Line
-	deletedUserPosts []people.Line            // the idempotency keys of users who were deleted in the current entry
+	idempotencyKeys  map[id.Identity][]people.KeyedPost
+	deletedUserPosts []people.KeyedPost       // the idempotency keys of users who were deleted in the current entry
 	preferences      map[preferenceKey]string // the expected value of each preference
 	ignores          map[id.Identity]map[id.Identity]bool
 	loginKeys        map[id.Session]id.Fingerprint  // the key of each session
@@ -125,7 +125,7 @@ func newObserver(s *State) *observer {
 	o := &observer{
 		now: s.Time(), newestToken: s.Lease().Last(), last: id.Event{Index: s.Applied(), Sub: ^uint32(0)},
 		nicks: map[string]lease.Nick{}, names: map[string]nickRecord{}, sessions: map[id.Session]sessionRecord{},
-		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]people.Line{},
+		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]people.KeyedPost{},
 		preferences: map[preferenceKey]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
 		loginKeys: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
 		previous: summarizeState(s), rooms: newRoomRecords(s), allowlist: readAllowlist(s),

@@ -350,7 +350,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 			p.To = g.randomNick().Key
 		}
 		if g.oneIn(3) {
-			p.Line = fmt.Sprint(g.intN(6, "line"))
+			p.IdempotencyKey = fmt.Sprint(g.intN(6, "line"))
 		}
 		return p
 	case k < 33:

@@ -12,7 +12,7 @@ func TestReplyLinkSurvivesEditAndParentDeletion(t *testing.T) {
 	st := newUpgradedHarness(t)
 	alice, bob := st.logIn("alice", ForUser), st.logIn("bob", ForUser)
 	question := bob.mustApply(Post{Room: room.Lobby, Text: "Friday?"}).Event
-	reply := Post{Room: room.Lobby, Text: "yes", Line: "l1", ReplyTo: question}
+	reply := Post{Room: room.Lobby, Text: "yes", IdempotencyKey: "l1", ReplyTo: question}
 	at := alice.mustApply(reply).Event
 	alice.mustApply(Amend{Place: room.Lobby, Of: at, Text: "no"})
 	bob.mustApply(Amend{Place: room.Lobby, Of: question})

@@ -90,7 +90,7 @@ func clusterSyntaxRules() []syntaxRule {
 // userSyntaxRules returns the rules for the actions of a user at a terminal.
 func userSyntaxRules() []syntaxRule {
 	post := func(w *storyRunner, token id.Token, line, text string) []Proposal {
-		return w.terminalProposal(Post{Session: w.current.session, Token: token, Room: "#lobby", Text: text, Line: line})
+		return w.terminalProposal(Post{Session: w.current.session, Token: token, Room: "#lobby", Text: text, IdempotencyKey: line})
 	}
 	return []syntaxRule{
 		{`takes (\S+)(?: that looks like (\S+))?`, func(w *storyRunner, m []string) []Proposal {

@@ -16,20 +16,20 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Lines is the maximum number of idempotency keys stored per identity. FewLines is a lower limit that is enough for
+// Lines is the maximum number of idempotency keys stored per identity. FewKeyedPosts is a lower limit that is enough for
 // most retries.
 const (
-	Lines    = 64
-	FewLines = 4
+	MaxKeyedPosts = 64
+	FewKeyedPosts = 4
 )
 
-// MaxLine is the maximum length of an idempotency key, in bytes.
-const MaxLine = 32
+// MaxIdempotencyKey is the maximum length of an idempotency key, in bytes.
+const MaxIdempotencyKey = 32
 
 const maxName = 128
 
-// Line maps a sender's idempotency key to the event of the posted message.
-type Line struct {
+// KeyedPost maps a sender's idempotency key to the event of the posted message.
+type KeyedPost struct {
 	ID string
 	At id.Event
 }
@@ -56,12 +56,12 @@ type PutOut struct {
 
 // Person is the record of a known user.
 type Person struct {
-	ID    id.Identity
-	Nick  string // the most recent nickname, in display form
-	Seen  id.Time
-	Wall  id.Wall  // the wall-clock time at which the user was last seen, for display
-	Lines []Line   // recent idempotency keys, oldest first; the slice is copy-on-write
-	News  []PutOut // notices for the next login, oldest first; the slice is copy-on-write
+	ID         id.Identity
+	Nick       string // the most recent nickname, in display form
+	Seen       id.Time
+	Wall       id.Wall     // the wall-clock time at which the user was last seen, for display
+	KeyedPosts []KeyedPost // recent idempotency keys, oldest first; the slice is copy-on-write
+	News       []PutOut    // notices for the next login, oldest first; the slice is copy-on-write
 }
 
 // Key returns the identity.
@@ -69,7 +69,7 @@ func (p Person) Key() id.Identity { return p.ID }
 
 func (p Person) cost() int {
 	n := 340 + len(p.Nick)
-	for _, l := range p.Lines {
+	for _, l := range p.KeyedPosts {
 		n += 40 + len(l.ID)
 	}
 	for _, m := range p.News {
@@ -84,8 +84,8 @@ func (p *Person) Code(x *wire.Coder) {
 	wire.String(x, &p.Nick, maxName)
 	wire.Int(x, &p.Seen)
 	wire.Int(x, &p.Wall)
-	wire.List(x, &p.Lines, Lines, func(x *wire.Coder, l *Line) {
-		wire.String(x, &l.ID, MaxLine)
+	wire.List(x, &p.KeyedPosts, MaxKeyedPosts, func(x *wire.Coder, l *KeyedPost) {
+		wire.String(x, &l.ID, MaxIdempotencyKey)
 		l.At.Code(x)
 	})
 	wire.List(x, &p.News, News, func(x *wire.Coder, n *PutOut) {
@@ -203,7 +203,7 @@ func appendBounded[T any](list []T, v T, limit int) []T {
 // stored.
 func (t *Table) Said(who id.Identity, key string) (id.Event, bool) {
 	p, _ := t.rows.Get(who)
-	for _, l := range p.Lines {
+	for _, l := range p.KeyedPosts {
 		if l.ID == key {
 			return l.At, true
 		}
@@ -213,10 +213,10 @@ func (t *Table) Said(who id.Identity, key string) (id.Event, bool) {
 
 // Say records the idempotency key of a posted message. It evicts the identity's oldest keys so that at most limit
 // remain.
-func (t *Table) Say(tn *turn.Turn, who id.Identity, l Line, limit int) {
+func (t *Table) Say(tn *turn.Turn, who id.Identity, l KeyedPost, limit int) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
-	p.Lines = appendBounded(p.Lines, l, limit)
+	p.KeyedPosts = appendBounded(p.KeyedPosts, l, limit)
 	t.put(tn, p)
 }
 
@@ -275,8 +275,8 @@ func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t
 
 func (t *Table) checkUsers(users iter.Seq[Person]) error {
 	for p := range users {
-		if len(p.Lines) > Lines || len(p.News) > News {
-			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.Lines), len(p.News))
+		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.News) > News {
+			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.News))
 		}
 		if t.evictable.Has(p.ID) == t.hasName(p.ID) {
 			return fmt.Errorf("people: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.evictable.Has(p.ID))

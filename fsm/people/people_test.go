@@ -22,12 +22,12 @@ func newTurnAt(now id.Time) *turn.Turn {
 
 func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
 	tab := New(neverHasNick)
-	line := func(n int) Line { return Line{fmt.Sprint(n), id.Event{Index: id.Index(n + 1)}} }
-	for n := range 3 * Lines {
-		tab.Say(newTurnAt(0), "p", line(n), Lines)
+	line := func(n int) KeyedPost { return KeyedPost{fmt.Sprint(n), id.Event{Index: id.Index(n + 1)}} }
+	for n := range 3 * MaxKeyedPosts {
+		tab.Say(newTurnAt(0), "p", line(n), MaxKeyedPosts)
 		for m := range n + 1 {
 			got, found := tab.Said("p", fmt.Sprint(m))
-			if want := m > n-Lines; found != want || found && got != line(m).At {
+			if want := m > n-MaxKeyedPosts; found != want || found && got != line(m).At {
 				t.Fatalf("after %d, line %d is %v, %v", n, m, got, found)
 			}
 		}
@@ -43,11 +43,11 @@ func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
 // Recording more idempotency keys in a table must not change an earlier clone of the table.
 func TestRecordingIdempotencyKeyDoesNotModifyClonedTable(t *testing.T) {
 	tab := New(neverHasNick)
-	for n := range 3 * Lines {
-		tab.Say(newTurnAt(0), "p", Line{ID: fmt.Sprint(n)}, Lines)
+	for n := range 3 * MaxKeyedPosts {
+		tab.Say(newTurnAt(0), "p", KeyedPost{ID: fmt.Sprint(n)}, MaxKeyedPosts)
 		clone := tabletest.Clone(tab.Parts())
 		before := clone()
-		tab.Say(newTurnAt(0), "p", Line{ID: "later"}, Lines)
+		tab.Say(newTurnAt(0), "p", KeyedPost{ID: "later"}, MaxKeyedPosts)
 		if !bytes.Equal(before, clone()) {
 			t.Fatalf("after %d the clone changed", n)
 		}

@@ -31,5 +31,5 @@ func (m outgoingMessage) idempotencyKey() string {
 		fields = fmt.Append(fields, m.reply)
 	}
 	sum := sha256.Sum256(fields)
-	return base64.RawURLEncoding.EncodeToString(sum[:])[:people.MaxLine]
+	return base64.RawURLEncoding.EncodeToString(sum[:])[:people.MaxIdempotencyKey]
 }

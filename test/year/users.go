@@ -160,7 +160,7 @@ func (y *simulation) postMessage(v *connection) {
 	v.last = l
 	y.posts = append(y.posts, l)
 	v.seat.Do(func(s id.Session, token id.Token) fsm.Command {
-		return fsm.Post{Session: s, Token: token, Room: l.place, Text: l.text, Line: l.id}
+		return fsm.Post{Session: s, Token: token, Room: l.place, Text: l.text, IdempotencyKey: l.id}
 	}, func(a fsm.Answer, err error) {
 		y.mu.Lock()
 		defer y.mu.Unlock()

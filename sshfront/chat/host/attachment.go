@@ -227,7 +227,7 @@ func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done f
 	a.Seat().Do(func(s id.Session, token id.Token) fsm.Command {
 		c := build(s, token)
 		if post, is := c.(fsm.Post); is {
-			post.Line, message = idempotencyKey, true
+			post.IdempotencyKey, message = idempotencyKey, true
 			return post
 		}
 		return c

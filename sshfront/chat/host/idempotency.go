@@ -44,7 +44,7 @@ type idempotencyKeys struct {
 
 // newIdempotencyKeys returns the key generator for a text. commandKey is the key that the user chose, and may be
 // empty. The ahead sequence yields the first messages of the text, and complete means that no more follow.
-func newIdempotencyKeys(commandKey, place string, remembered []people.Line, ahead iter.Seq[string], complete bool) *idempotencyKeys {
+func newIdempotencyKeys(commandKey, place string, remembered []people.KeyedPost, ahead iter.Seq[string], complete bool) *idempotencyKeys {
 	if commandKey == "" {
 		return &idempotencyKeys{prefix: rand.Text()[:prefixLen]}
 	}
@@ -92,7 +92,7 @@ func (k *idempotencyKeys) next(text string) (key string, err error) {
 }
 
 // findFirst returns the first message that was sent with these keys, or zero if the cluster does not remember it.
-func (k *idempotencyKeys) findFirst(remembered []people.Line) id.Event {
+func (k *idempotencyKeys) findFirst(remembered []people.KeyedPost) id.Event {
 	for _, l := range remembered {
 		if rest, ours := strings.CutPrefix(l.ID, k.prefix); ours && len(rest) > chainLen && rest[chainLen:] == "1" {
 			return l.At

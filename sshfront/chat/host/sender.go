@@ -44,11 +44,11 @@ func (s *CommandSession) NewSender(idempotencyKey string, wait func(context.Cont
 // Send will skip. The ahead sequence yields the first messages, and complete means that no more follow. If Begin is
 // not called, Send decides from the first message alone.
 func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (skipped int) {
-	var remembered []people.Line
+	var remembered []people.KeyedPost
 	c := s.user.client
 	c.host.View(func(st *fsm.State) {
 		p, _ := st.People().Get(c.who)
-		remembered = p.Lines
+		remembered = p.KeyedPosts
 	})
 	s.keys = newIdempotencyKeys(s.idempotencyKey, place, remembered, ahead, complete)
 	s.SkippedFirst = s.keys.findFirst(remembered)

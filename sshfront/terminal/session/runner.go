@@ -119,7 +119,7 @@ func (r *lineRunner) ensureRetrySafe(l slash.Line) bool {
 		p.begun = l.ID
 	case !l.Says():
 		return true
-	case p.unacked < people.FewLines:
+	case p.unacked < people.FewKeyedPosts:
 		p.unacked++
 		return true
 	}
