@@ -86,7 +86,7 @@ func (c Post) run(t *tx) Answer {
 	if c.Text == "" || (c.Room == "") == (c.To == "") {
 		return refuse(BadName)
 	}
-	if at, isRetry := t.people.Said(s.Identity, c.IdempotencyKey); isRetry && c.IdempotencyKey != "" {
+	if at, isRetry := t.people.FindPost(s.Identity, c.IdempotencyKey); isRetry && c.IdempotencyKey != "" {
 		t.markErasedOnRetry(at)
 		return okWithEvent(at)
 	}
@@ -180,7 +180,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		if t.isUserDataFull() {
 			limit = people.FewKeyedPosts
 		}
-		t.people.Say(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
+		t.people.RecordPost(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
 	}
 	return at
 }

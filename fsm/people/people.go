@@ -199,9 +199,9 @@ func appendBounded[T any](list []T, v T, limit int) []T {
 	return append(append(make([]T, 0, len(keep)+1), keep...), v)
 }
 
-// Said returns the event of the message that an identity posted with the given idempotency key, if the key is still
+// FindPost returns the event of the message that an identity posted with the given idempotency key, if the key is still
 // stored.
-func (t *Table) Said(who id.Identity, key string) (id.Event, bool) {
+func (t *Table) FindPost(who id.Identity, key string) (id.Event, bool) {
 	p, _ := t.rows.Get(who)
 	for _, l := range p.KeyedPosts {
 		if l.ID == key {
@@ -211,9 +211,9 @@ func (t *Table) Said(who id.Identity, key string) (id.Event, bool) {
 	return id.Event{}, false
 }
 
-// Say records the idempotency key of a posted message. It evicts the identity's oldest keys so that at most limit
+// RecordPost records the idempotency key of a posted message. It evicts the identity's oldest keys so that at most limit
 // remain.
-func (t *Table) Say(tn *turn.Turn, who id.Identity, l KeyedPost, limit int) {
+func (t *Table) RecordPost(tn *turn.Turn, who id.Identity, l KeyedPost, limit int) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
 	p.KeyedPosts = appendBounded(p.KeyedPosts, l, limit)

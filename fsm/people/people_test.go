@@ -24,14 +24,14 @@ func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
 	tab := New(neverHasNick)
 	line := func(n int) KeyedPost { return KeyedPost{fmt.Sprint(n), id.Event{Index: id.Index(n + 1)}} }
 	for n := range 3 * MaxKeyedPosts {
-		tab.Say(newTurnAt(0), "p", line(n), MaxKeyedPosts)
+		tab.RecordPost(newTurnAt(0), "p", line(n), MaxKeyedPosts)
 		for m := range n + 1 {
-			got, found := tab.Said("p", fmt.Sprint(m))
+			got, found := tab.FindPost("p", fmt.Sprint(m))
 			if want := m > n-MaxKeyedPosts; found != want || found && got != line(m).At {
 				t.Fatalf("after %d, line %d is %v, %v", n, m, got, found)
 			}
 		}
-		if _, found := tab.Said("q", fmt.Sprint(n)); found {
+		if _, found := tab.FindPost("q", fmt.Sprint(n)); found {
 			t.Fatal("another said it")
 		}
 	}
@@ -44,10 +44,10 @@ func TestRecentIdempotencyKeysAreRetained(t *testing.T) {
 func TestRecordingIdempotencyKeyDoesNotModifyClonedTable(t *testing.T) {
 	tab := New(neverHasNick)
 	for n := range 3 * MaxKeyedPosts {
-		tab.Say(newTurnAt(0), "p", KeyedPost{ID: fmt.Sprint(n)}, MaxKeyedPosts)
+		tab.RecordPost(newTurnAt(0), "p", KeyedPost{ID: fmt.Sprint(n)}, MaxKeyedPosts)
 		clone := tabletest.Clone(tab.Parts())
 		before := clone()
-		tab.Say(newTurnAt(0), "p", KeyedPost{ID: "later"}, MaxKeyedPosts)
+		tab.RecordPost(newTurnAt(0), "p", KeyedPost{ID: "later"}, MaxKeyedPosts)
 		if !bytes.Equal(before, clone()) {
 			t.Fatalf("after %d the clone changed", n)
 		}
