@@ -67,24 +67,24 @@ func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Cause, by r
 		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Cause: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
-	t.queueOfflineNotice(who, people.PutOut{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
+	t.queueOfflineNotice(who, people.RemovalNotice{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
 	return at
 }
 
 // queueOfflineNotice records a kick or ban of an offline user, to be shown at their next login. It does nothing if
 // the memory limit for user data is reached.
-func (t *tx) queueOfflineNotice(who id.Identity, p people.PutOut) {
+func (t *tx) queueOfflineNotice(who id.Identity, p people.RemovalNotice) {
 	p.Wall = t.Wall
 	if !t.lease.Present(who) && !t.isUserDataFull() {
 		t.people.AddNotice(t.Turn, who, p)
 	}
 }
 
-// News returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
-// notice's room, News omits the notice, because it would appear to be about the new room.
-func (s *State) News(who id.Identity) []people.PutOut {
+// RemovalNotices returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
+// notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
+func (s *State) RemovalNotices(who id.Identity) []people.RemovalNotice {
 	p, _ := s.people.Get(who)
-	return slices.DeleteFunc(slices.Clone(p.News), func(n people.PutOut) bool {
+	return slices.DeleteFunc(slices.Clone(p.News), func(n people.RemovalNotice) bool {
 		r, exists := s.rooms.Room(n.Place)
 		return exists && r.Wall > n.Wall
 	})
@@ -156,7 +156,7 @@ func (c RoomBan) run(t *tx) Answer {
 	case t.rooms.In(c.Room, c.Who):
 		t.removeFromRoom(c.Room, c.Who, turn.WasBanned, by, c.Reason)
 	case invited:
-		t.queueOfflineNotice(c.Who, people.PutOut{Place: c.Room, Banned: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
+		t.queueOfflineNotice(c.Who, people.RemovalNotice{Place: c.Room, Banned: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
 	}
 	return okWithEvent(at)
 }

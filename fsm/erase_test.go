@@ -316,8 +316,8 @@ func TestDeleteRoomErasesEarlierRoomsWithSameName(t *testing.T) {
 	st.wantEvents(turn.RoomParted, turn.RoomJoined, turn.RoomParted, turn.RoomDeleted)
 	st.wantArchivedTexts("lobby")
 	st.reloadFromSnapshot()
-	if _, exists := st.s.Rooms().Room("#r"); exists || !st.s.News(bob)[0].Deleted {
-		t.Errorf("the room exists: %v, and bob's news are %+v", exists, st.s.News(bob))
+	if _, exists := st.s.Rooms().Room("#r"); exists || !st.s.RemovalNotices(bob)[0].Deleted {
+		t.Errorf("the room exists: %v, and bob's news are %+v", exists, st.s.RemovalNotices(bob))
 	}
 	st.wantRefused(upgradedIncA, DeleteRoom{Room: room.Lobby, Closed: true}, NotThere)
 	st.mustApply(upgradedIncA, DeleteRoom{Room: room.Lobby})

@@ -155,7 +155,7 @@ func TestRecreatedRoomInheritsNoState(t *testing.T) {
 			owner.mustApply(RoomRetain{Room: name, Keeps: id.Day})
 		}
 		old, _ := st.s.Drafts().Of(owner.who)
-		if !st.s.DraftFits(old) || len(st.s.News(banned.who)) != 1 {
+		if !st.s.DraftFits(old) || len(st.s.RemovalNotices(banned.who)) != 1 {
 			t.Fatalf("level %d: the old room has no draft or no news", level)
 		}
 		for _, u := range []testUser{muted, tea, owner} {
@@ -184,7 +184,7 @@ func TestRecreatedRoomInheritsNoState(t *testing.T) {
 			"slow mode's times": rooms.Spoke(participant(name, owner.who)) != 0,
 			"read positions":    rooms.ReadAt(participant(name, owner.who)) != joined || slices.Contains(rooms.Reads(tea.who), name),
 			"draft":             st.s.DraftFits(old),
-			"news":              len(st.s.News(banned.who)) > 0,
+			"news":              len(st.s.RemovalNotices(banned.who)) > 0,
 		} {
 			if kept {
 				t.Errorf("level %d: the new room has the old one's %s", level, what)
@@ -213,7 +213,7 @@ func TestNoticeIsQueuedForUserWhoHasOnlyExecSession(t *testing.T) {
 	owner.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 	script.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 	owner.mustApply(RoomKick{Room: "#ops", Who: bob})
-	if news := st.s.News(bob); len(news) != 1 {
+	if news := st.s.RemovalNotices(bob); len(news) != 1 {
 		t.Errorf("the news are %+v", news)
 	}
 }
@@ -247,7 +247,7 @@ func TestEndingExecSessionPreservesLastSeenAndNotices(t *testing.T) {
 			before, _ := st.s.People().Get(bob)
 			st.advanceTime(id.Second)
 			end(st, script)
-			if after, _ := st.s.People().Get(bob); after.Wall != before.Wall || len(st.s.News(bob)) != 1 {
+			if after, _ := st.s.People().Get(bob); after.Wall != before.Wall || len(st.s.RemovalNotices(bob)) != 1 {
 				t.Errorf("bob was %+v, and is %+v", before, after)
 			}
 		})

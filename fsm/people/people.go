@@ -42,8 +42,8 @@ const (
 	maxReason = 480
 )
 
-// PutOut is a notice that a user was removed from a room while offline.
-type PutOut struct {
+// RemovalNotice is a notice that a user was removed from a room while offline.
+type RemovalNotice struct {
 	Place  string
 	Banned bool // the user was banned
 	By     id.Identity
@@ -59,9 +59,9 @@ type Person struct {
 	ID         id.Identity
 	Nick       string // the most recent nickname, in display form
 	Seen       id.Time
-	Wall       id.Wall     // the wall-clock time at which the user was last seen, for display
-	KeyedPosts []KeyedPost // recent idempotency keys, oldest first; the slice is copy-on-write
-	News       []PutOut    // notices for the next login, oldest first; the slice is copy-on-write
+	Wall       id.Wall         // the wall-clock time at which the user was last seen, for display
+	KeyedPosts []KeyedPost     // recent idempotency keys, oldest first; the slice is copy-on-write
+	News       []RemovalNotice // notices for the next login, oldest first; the slice is copy-on-write
 }
 
 // Key returns the identity.
@@ -88,7 +88,7 @@ func (p *Person) Code(x *wire.Coder) {
 		wire.String(x, &l.ID, MaxIdempotencyKey)
 		l.At.Code(x)
 	})
-	wire.List(x, &p.News, News, func(x *wire.Coder, n *PutOut) {
+	wire.List(x, &p.News, News, func(x *wire.Coder, n *RemovalNotice) {
 		wire.String(x, &n.Place, maxPlace)
 		x.Flags(&n.Banned, &n.Deleted)
 		wire.String(x, &n.By, maxName)
@@ -168,7 +168,7 @@ func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 
 // AddNotice adds a notice for an offline identity, and drops the oldest if there are too
 // many.
-func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n PutOut) {
+func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n RemovalNotice) {
 	p, ok := t.rows.Get(who)
 	if !ok {
 		return
@@ -179,7 +179,7 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n PutOut) {
 
 // Unsign clears the issuer and the reason from all notices that the given identities caused.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
-	issuedByAny := func(n PutOut) bool { return slices.Contains(all, n.By) }
+	issuedByAny := func(n RemovalNotice) bool { return slices.Contains(all, n.By) }
 	for _, p := range t.rows.Where(func(p Person) bool { return slices.ContainsFunc(p.News, issuedByAny) }) {
 		p.News = slices.Clone(p.News)
 		for i := range p.News {

@@ -143,7 +143,7 @@ func runKick(c Call, who chat.User, rest string) Outcome {
 // NewsIn returns the login notices about kicks and bans that the user received while offline. Reasons given by
 // ignored users are omitted.
 func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
-	for _, n := range st.News(who) {
+	for _, n := range st.RemovalNotices(who) {
 		var text string
 		switch {
 		case n.Deleted:

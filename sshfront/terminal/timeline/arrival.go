@@ -88,7 +88,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		case arrivalAfterAbsence:
 			a.notices = slash.InvitationsIn(l, st, who)
 		}
-		for _, n := range st.News(who) {
+		for _, n := range st.RemovalNotices(who) {
 			t.bannedRooms[n.Place] = n.Banned // Remember the ban, so that the user is notified when it is lifted.
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
