@@ -104,11 +104,11 @@ func (q *Sequel) Coverage(c archival.Coverage) archival.Coverage {
 	return c.Backfilled(q.Entries)
 }
 
-// Code implements wire.Coded.
-func (q *Sequel) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (q *Sequel) Serialize(x *wire.Coder) {
 	wire.Uint(x, &q.Entries.After)
 	wire.Uint(x, &q.Entries.Through)
-	q.Batch.Code(x)
+	q.Batch.Serialize(x)
 }
 
 func (q *Sequel) appendChanges(c archival.Changes, s *fsm.State) {

@@ -128,7 +128,7 @@ type Answer struct {
 func (a *Answer) encode(x *wire.Coder) {
 	wire.Byte(x, &a.Verdict)
 	wire.Uint(x, &a.Code)
-	a.Event.Code(x)
+	a.Event.Serialize(x)
 	wire.Uint(x, &a.Token)
 }
 

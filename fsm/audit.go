@@ -53,8 +53,8 @@ type EndAuditEntry struct {
 func (EndAuditEntry) Kind() Kind { return KindEndAuditEntry }
 
 func (c EndAuditEntry) serializeFields(x *wire.Coder) Command {
-	c.Entry.Code(x)
-	c.Result.Code(x)
+	c.Entry.Serialize(x)
+	c.Result.Serialize(x)
 	return c
 }
 

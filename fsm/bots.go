@@ -29,7 +29,7 @@ func (SetBot) Kind() Kind { return KindSetBot }
 func (c SetBot) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Bot)
-	wire.List(x, &c.Commands, bot.MaxCommands, func(x *wire.Coder, o *bot.Command) { o.Code(x) })
+	wire.List(x, &c.Commands, bot.MaxCommands, func(x *wire.Coder, o *bot.Command) { o.Serialize(x) })
 	return c
 }
 

@@ -296,6 +296,6 @@ func (p *Proposal) serialize(x *wire.Coder, k Kind) {
 // serializeSessionAndToken encodes or decodes the two fields that fence a command: the issuing session and the fencing
 // token of that session's nickname.
 func serializeSessionAndToken(x *wire.Coder, s *id.Session, token *id.Token) {
-	s.Code(x)
+	s.Serialize(x)
 	wire.Uint(x, token)
 }

@@ -23,7 +23,7 @@ func (SetDefaultRoom) Kind() Kind { return KindSetDefaultRoom }
 
 func (c SetDefaultRoom) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
-	room.CodeSkeletons(x, &c.Skeletons)
+	room.SerializeSkeletons(x, &c.Skeletons)
 	x.Bool(&c.On)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c

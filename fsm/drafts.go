@@ -20,7 +20,7 @@ func (KeepDraft) Kind() Kind { return KindKeepDraft }
 
 func (c KeepDraft) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
-	c.Draft.Code(x)
+	c.Draft.Serialize(x)
 	return c
 }
 

@@ -177,7 +177,7 @@ func rewriteIncarnationSection(section []byte, f func(lease.Incarnation) lease.I
 	e.Uint(uint64(len(t.Incarnations())))
 	for _, i := range t.Incarnations() {
 		i = f(i)
-		i.Code(e.Coder())
+		i.Serialize(e.Coder())
 	}
 	return e.Bytes()
 }
@@ -461,7 +461,7 @@ func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
 	slices.Reverse(names)
 	e.Uint(uint64(len(names)))
 	for _, n := range names {
-		n.Name.Code(e.Coder())
+		n.Name.Serialize(e.Coder())
 	}
 	bodies[table.Names-1] = e.Bytes()
 	return bodies
@@ -577,7 +577,7 @@ func omitCachedAnswersFromSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	}
 	e.Uint(uint64(len(all)))
 	for _, s := range all {
-		s.Code(e.Coder())
+		s.Serialize(e.Coder())
 	}
 	bodies[table.Streams-1] = e.Bytes()
 	return bodies

@@ -85,7 +85,7 @@ func (w *level3Workload) apply(commands ...Command) {
 	}
 	var e wire.Encoder
 	e.Coder().Bool(&out.Archive.Begins)
-	archived.Code(e.Coder())
+	archived.Serialize(e.Coder())
 	w.sum.Write(e.Bytes())
 }
 

@@ -123,7 +123,7 @@ func (w *level4Workload) apply(commands ...Command) {
 		}
 	}
 	var e wire.Encoder
-	archived.Code(e.Coder())
+	archived.Serialize(e.Coder())
 	w.sum.Write(e.Bytes())
 	fmt.Fprintln(w.sum, out.Archive.Begins, w.s.PeopleBytes())
 }

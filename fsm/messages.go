@@ -65,7 +65,7 @@ func (c Post) serializeFields(x *wire.Coder) Command {
 	x.Bool(&c.Emote)
 	wire.String(x, &c.Text, history.MaxText)
 	wire.String(x, &c.IdempotencyKey, people.MaxIdempotencyKey)
-	wire.AddedPair(x, &c.Form, &c.ReplyTo, c.ReplyTo.Code)
+	wire.AddedPair(x, &c.Form, &c.ReplyTo, c.ReplyTo.Serialize)
 	return c
 }
 
@@ -253,7 +253,7 @@ func (Amend) Kind() Kind { return KindAmend }
 func (c Amend) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
-	c.Of.Code(x)
+	c.Of.Serialize(x)
 	wire.String(x, &c.Text, history.MaxText)
 	return c
 }
@@ -334,7 +334,7 @@ func (DeleteMessage) Kind() Kind { return KindDeleteMessage }
 func (c DeleteMessage) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
-	c.Of.Code(x)
+	c.Of.Serialize(x)
 	wire.Int(x, &c.Wall)
 	wire.String(x, &c.From, lease.MaxIdentity)
 	wire.String(x, &c.Nick, lease.MaxNick)
@@ -426,7 +426,7 @@ func (React) Kind() Kind { return KindReact }
 func (c React) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Place, maxPlace)
-	c.Of.Code(x)
+	c.Of.Serialize(x)
 	wire.String(x, &c.Text, history.MaxReaction)
 	x.Bool(&c.On)
 	return c

@@ -123,7 +123,7 @@ type ReserveName struct {
 func (ReserveName) Kind() Kind { return KindReserveName }
 
 func (c ReserveName) serializeFields(x *wire.Coder) Command {
-	c.Nick.Code(x)
+	c.Nick.Serialize(x)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
@@ -225,7 +225,7 @@ func (RenameName) Kind() Kind { return KindRenameName }
 
 func (c RenameName) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
-	c.To.Code(x)
+	c.To.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
@@ -265,7 +265,7 @@ type RefuseName struct {
 func (RefuseName) Kind() Kind { return KindRefuseName }
 
 func (c RefuseName) serializeFields(x *wire.Coder) Command {
-	c.Nick.Code(x)
+	c.Nick.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }

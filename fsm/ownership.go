@@ -133,9 +133,9 @@ func (c Attach) recordLogin(t *tx) {
 func (Attach) Kind() Kind { return KindAttach }
 
 func (c Attach) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
+	c.Session.Serialize(x)
 	wire.String(x, &c.Identity, lease.MaxIdentity)
-	c.Nick.Code(x)
+	c.Nick.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	wire.AddedBoth(x, &c.Address, origin.MaxAddress, &c.For)
 	return c
@@ -174,8 +174,8 @@ func (c Claim) run(t *tx) Answer {
 func (Claim) Kind() Kind { return KindClaim }
 
 func (c Claim) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
-	c.Nick.Code(x)
+	c.Session.Serialize(x)
+	c.Nick.Serialize(x)
 	return c
 }
 
@@ -241,7 +241,7 @@ func (c Release) run(t *tx) Answer {
 func (Release) Kind() Kind { return KindRelease }
 
 func (c Release) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
+	c.Session.Serialize(x)
 	serializeReadPositions(x, &c.Reads)
 	return c
 }
@@ -277,7 +277,7 @@ func (c Detach) run(t *tx) Answer {
 func (Detach) Kind() Kind { return KindDetach }
 
 func (c Detach) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
+	c.Session.Serialize(x)
 	serializeReadPositions(x, &c.Reads)
 	wire.Added(x, &c.How)
 	return c

@@ -168,7 +168,7 @@ type SetIdle struct {
 func (SetIdle) Kind() Kind { return KindSetIdle }
 
 func (c SetIdle) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
+	c.Session.Serialize(x)
 	x.Bool(&c.Idle)
 	wire.Int(x, &c.For)
 	return c

@@ -24,7 +24,7 @@ func serializeReadPositions(x *wire.Coder, ps *[]Position) {
 	wire.List(x, ps, MaxReads, func(x *wire.Coder, p *Position) {
 		wire.Uint(x, &p.Session)
 		wire.String(x, &p.Place, maxPlace)
-		p.At.Code(x)
+		p.At.Serialize(x)
 	})
 }
 

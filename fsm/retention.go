@@ -57,9 +57,9 @@ func (c Expire) serializeFields(x *wire.Coder) Command {
 	wire.Int(x, &c.Under.Bytes)
 	wire.List(x, &c.Watermarks, MaxWatermarks, func(x *wire.Coder, f *Watermark) {
 		wire.String(x, &f.Place, maxPlace)
-		f.Through.Code(x)
+		f.Through.Serialize(x)
 		wire.Int(x, &f.Keeps)
-		f.Made.Code(x)
+		f.Made.Serialize(x)
 	})
 	return c
 }

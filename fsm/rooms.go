@@ -37,7 +37,7 @@ func (Join) Kind() Kind { return KindJoin }
 func (c Join) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
-	room.CodeSkeletons(x, &c.Skeletons)
+	room.SerializeSkeletons(x, &c.Skeletons)
 	return c
 }
 

@@ -83,7 +83,7 @@ type Kick struct {
 func (Kick) Kind() Kind { return KindKick }
 
 func (c Kick) serializeFields(x *wire.Coder) Command {
-	c.Session.Code(x)
+	c.Session.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }

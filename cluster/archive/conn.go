@@ -232,23 +232,23 @@ func stripChecksum(seed uint32, b []byte) ([]byte, bool) {
 	return b[:n], true
 }
 
-func (c *conn) encode(v wire.Coded) []byte {
+func (c *conn) encode(v wire.Serializable) []byte {
 	e := wire.NewEncoder(make([]byte, 0, 256))
-	v.Code(e.Coder())
+	v.Serialize(e.Coder())
 	return appendChecksum(c.seed, e.Bytes())
 }
 
 // tryDecode decodes data into v, and reports whether the checksum and the encoding are valid.
-func (c *conn) tryDecode(data []byte, v wire.Coded) bool {
+func (c *conn) tryDecode(data []byte, v wire.Serializable) bool {
 	b, ok := stripChecksum(c.seed, data)
 	x := wire.NewDecoder(b).Coder()
-	v.Code(x)
+	v.Serialize(x)
 	return ok && x.Done() == nil
 }
 
 // decode decodes data into v, and records a damage error on the connection if data is corrupt. It reports whether the
 // connection is still free of errors.
-func (c *conn) decode(data []byte, v wire.Coded) bool {
+func (c *conn) decode(data []byte, v wire.Serializable) bool {
 	if !c.tryDecode(data, v) {
 		c.setDamageError("a checksum is wrong")
 	}

@@ -75,12 +75,12 @@ type meta struct {
 	generation int64 // checkpoint counter; see file.bumpGeneration
 }
 
-// Code implements wire.Coded.
-func (m *meta) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (m *meta) Serialize(x *wire.Coder) {
 	wire.Uint(x, &m.format)
-	m.coverage.Code(x)
+	m.coverage.Serialize(x)
 	wire.Uint(x, &m.tokenFingerprint)
-	m.maxErasureVersion.Code(x)
+	m.maxErasureVersion.Serialize(x)
 	wire.Int(x, &m.messages)
 	wire.Int(x, &m.unindexed)
 	wire.Int(x, &m.indexes)

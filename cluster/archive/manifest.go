@@ -32,11 +32,11 @@ type manifest struct {
 	metaChecksum uint32
 }
 
-// Code implements wire.Coded.
-func (m *manifest) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (m *manifest) Serialize(x *wire.Coder) {
 	serializeRecordTag(x, "manifest")
-	m.coverage.Code(x)
-	m.coverage.CodeHoles(x)
+	m.coverage.Serialize(x)
+	m.coverage.SerializeHoles(x)
 	m.total.serialize(x)
 	x.Bool(&m.verified)
 	wire.Uint(x, &m.metaChecksum)
@@ -44,7 +44,7 @@ func (m *manifest) Code(x *wire.Coder) {
 	for _, b := range m.missing.blocks() {
 		missing = append(missing, blockSums{b, m.missing[b]})
 	}
-	wire.List(x, &missing, maxMissingBlocks, func(x *wire.Coder, b *blockSums) { b.Code(x) })
+	wire.List(x, &missing, maxMissingBlocks, func(x *wire.Coder, b *blockSums) { b.Serialize(x) })
 	if x.Reading() {
 		m.missing = sumsByBlock{}
 		for _, b := range missing {

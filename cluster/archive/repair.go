@@ -88,7 +88,7 @@ func (c *writeTx) dropCorruptRow(at id.Event) {
 		return
 	}
 	x := wire.NewDecoder(data[:max(0, len(data)-crc32.Size)]).Coder()
-	r.Code(x) // best effort; Check corrects the counters if the decoded values are wrong
+	r.Serialize(x) // best effort; Check corrects the counters if the decoded values are wrong
 	r.ID, r.Version = at, stored.event(1)
 	r.Wall = id.Wall(stored.int(2))
 	if hashName(r.Place) != stored.int(3) {

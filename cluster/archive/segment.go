@@ -36,10 +36,10 @@ func newSegment(after, through id.Event) *segment {
 	return &segment{after: after, through: through, oldest: math.MaxInt64, newest: math.MinInt64, state: indexIncomplete}
 }
 
-// Code implements wire.Coded.
-func (s *segment) Code(x *wire.Coder) {
-	s.after.Code(x)
-	s.through.Code(x)
+// Serialize implements wire.Serializable.
+func (s *segment) Serialize(x *wire.Coder) {
+	s.after.Serialize(x)
+	s.through.Serialize(x)
 	wire.Int(x, &s.oldest)
 	wire.Int(x, &s.newest)
 	wire.Int(x, &s.rows)

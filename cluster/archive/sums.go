@@ -79,8 +79,8 @@ type blockSums struct {
 	hashSums
 }
 
-// Code implements wire.Coded.
-func (b *blockSums) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (b *blockSums) Serialize(x *wire.Coder) {
 	serializeRecordTag(x, "S")
 	wire.Int(x, &b.block)
 	b.serialize(x)

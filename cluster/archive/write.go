@@ -104,8 +104,8 @@ func (c *writeTx) deleteRow(r *archival.Row) {
 // placeUsage is a record of the places table. Its byte count is nonzero whenever the place has rows.
 type placeUsage archival.Usage
 
-// Code implements wire.Coded.
-func (u *placeUsage) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (u *placeUsage) Serialize(x *wire.Coder) {
 	wire.String(x, &u.Place, 1<<10)
 	wire.Int(x, &u.Messages)
 	wire.Int(x, &u.Bytes)

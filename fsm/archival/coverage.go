@@ -86,8 +86,8 @@ func (rs Ranges) Without(cuts ...Range) Ranges {
 // Within returns the entries that are in both sets.
 func (rs Ranges) Within(other Ranges) Ranges { return rs.Without(rs.Without(other...)...) }
 
-// Code implements wire.Coded.
-func (rs *Ranges) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (rs *Ranges) Serialize(x *wire.Coder) {
 	wire.List(x, (*[]Range)(rs), maxRanges, func(x *wire.Coder, r *Range) {
 		wire.Uint(x, &r.After)
 		wire.Uint(x, &r.Through)
@@ -123,22 +123,22 @@ func (c Coverage) Backfilled(entries ...Range) Coverage {
 	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}
 }
 
-// Code implements wire.Coded. It uses the format of release 0.3.0, in which Holes are merged into Lost.
-func (c *Coverage) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable. It uses the format of release 0.3.0, in which Holes are merged into Lost.
+func (c *Coverage) Serialize(x *wire.Coder) {
 	wire.Uint(x, &c.Through)
-	c.Gaps.Code(x)
+	c.Gaps.Serialize(x)
 	lost := c.Lost.Union(c.Holes)
-	lost.Code(x)
+	lost.Serialize(x)
 	if x.Reading() {
 		c.Lost = lost
 	}
 }
 
-// CodeHoles encodes or decodes Lost and Holes separately. It must be called after Code, at a position in the data
+// SerializeHoles encodes or decodes Lost and Holes separately. It must be called after Serialize, at a position in the data
 // that release 0.3.0 does not read.
-func (c *Coverage) CodeHoles(x *wire.Coder) {
-	c.Lost.Code(x)
-	c.Holes.Code(x)
+func (c *Coverage) SerializeHoles(x *wire.Coder) {
+	c.Lost.Serialize(x)
+	c.Holes.Serialize(x)
 }
 
 // Size holds the size statistics of an archive.

@@ -22,11 +22,11 @@ type Row struct {
 	history.Message
 }
 
-// Code implements wire.Coded.
-func (r *Row) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Row) Serialize(x *wire.Coder) {
 	wire.String(x, &r.Place, maxPlace)
-	r.Version.Code(x)
-	r.Message.Code(x)
+	r.Version.Serialize(x)
+	r.Message.Serialize(x)
 }
 
 // Erasure removes messages whose IDs are in the interval (After, Through]. The Place and Who fields select the
@@ -44,13 +44,13 @@ type Erasure struct {
 	After, Through id.Event
 }
 
-// Code implements wire.Coded.
-func (e *Erasure) Code(x *wire.Coder) {
-	e.Version.Code(x)
+// Serialize implements wire.Serializable.
+func (e *Erasure) Serialize(x *wire.Coder) {
+	e.Version.Serialize(x)
 	wire.String(x, &e.Place, maxPlace)
 	wire.String(x, &e.Who, maxIdentity)
-	e.After.Code(x)
-	e.Through.Code(x)
+	e.After.Serialize(x)
+	e.Through.Serialize(x)
 }
 
 // Valid reports whether e.After is at or before e.Through. An invalid erasure covers no row, and an archive ignores
@@ -130,10 +130,10 @@ func (b *Batch) Add(o Batch) {
 	b.Rows, b.Erasures = append(b.Rows, o.Rows...), append(b.Erasures, o.Erasures...)
 }
 
-// Code implements wire.Coded.
-func (b *Batch) Code(x *wire.Coder) {
-	wire.List(x, &b.Rows, math.MaxInt32, func(x *wire.Coder, r *Row) { r.Code(x) })
-	wire.List(x, &b.Erasures, math.MaxInt32, func(x *wire.Coder, e *Erasure) { e.Code(x) })
+// Serialize implements wire.Serializable.
+func (b *Batch) Serialize(x *wire.Coder) {
+	wire.List(x, &b.Rows, math.MaxInt32, func(x *wire.Coder, r *Row) { r.Serialize(x) })
+	wire.List(x, &b.Erasures, math.MaxInt32, func(x *wire.Coder, e *Erasure) { e.Serialize(x) })
 }
 
 // Log holds the in-memory messages of a place, oldest first. The slice is shared with the state, which never modifies

@@ -64,7 +64,7 @@ func (a Entry) Cost() int {
 }
 
 func (a *Entry) serialize(x *wire.Coder) {
-	a.ID.Code(x)
+	a.ID.Serialize(x)
 	wire.Int(x, &a.Wall)
 	wire.String(x, &a.Who, MaxName)
 	wire.Uint(x, &a.UID)
@@ -73,11 +73,11 @@ func (a *Entry) serialize(x *wire.Coder) {
 	wire.String(x, &a.Node, MaxName)
 	wire.String(x, &a.Command, MaxCommand)
 	x.Bool(&a.Ended)
-	a.Result.Code(x)
+	a.Result.Serialize(x)
 }
 
-// Code implements wire.Coded.
-func (r *Result) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Result) Serialize(x *wire.Coder) {
 	wire.Byte(x, &r.Exit)
 	wire.String(x, &r.Error, MaxError)
 }

@@ -28,8 +28,8 @@ type Allowance struct {
 // Key returns the identity.
 func (a Allowance) Key() id.Identity { return a.Who }
 
-// Code implements wire.Coded.
-func (a *Allowance) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (a *Allowance) Serialize(x *wire.Coder) {
 	wire.String(x, &a.Who, maxName)
 	wire.String(x, &a.Note, maxName)
 	wire.String(x, &a.By, maxName)
@@ -78,7 +78,7 @@ func (t *Table) ReplaceAllowances(tn *turn.Turn, all []Allowance) {
 	}
 	for _, a := range all {
 		t.allowed.Put(a)
-		a.Code(tn.Journal.Put(table.Allowances))
+		a.Serialize(tn.Journal.Put(table.Allowances))
 		if a.Inherited {
 			a.serializeInherited(tn.Journal.Put(table.InheritedKeys))
 		}
@@ -88,7 +88,7 @@ func (t *Table) ReplaceAllowances(tn *turn.Turn, all []Allowance) {
 func (t *Table) putAllowlistEntry(tn *turn.Turn, a Allowance) {
 	a.Wall = tn.Wall
 	t.allowed.Put(a)
-	a.Code(tn.Journal.Put(table.Allowances))
+	a.Serialize(tn.Journal.Put(table.Allowances))
 }
 
 func (t *Table) deleteAllowlistEntry(tn *turn.Turn, who id.Identity) {

@@ -63,8 +63,8 @@ func (b Ban) cost() int {
 	return 500 + len(b.ID.Place) + len(b.ID.Subject) + len(b.Nick) + len(b.ByNick) + len(b.Reason)
 }
 
-// Code implements wire.Coded.
-func (b *Ban) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (b *Ban) Serialize(x *wire.Coder) {
 	wire.String(x, &b.ID.Place, maxName)
 	wire.Byte(x, &b.ID.Kind)
 	wire.String(x, &b.ID.Subject, MaxSubject)
@@ -149,7 +149,7 @@ func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
 	t.rows.Put(b)
 	t.addToIndexes(b)
 	t.rebuildNetworks(b.ID)
-	b.Code(tn.Journal.Put(table.Bans))
+	b.Serialize(tn.Journal.Put(table.Bans))
 	e := b.newEvent(turn.Banned, turn.Muted)
 	if b.Until > 0 {
 		e.For = b.Until.Sub(tn.Now)
@@ -211,7 +211,7 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		b.ByNick = ""
 		b.Reason = ""
 		t.rows.Put(b)
-		b.Code(tn.Journal.Put(table.Bans))
+		b.Serialize(tn.Journal.Put(table.Bans))
 	}
 }
 

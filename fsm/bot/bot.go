@@ -31,8 +31,8 @@ type Command struct {
 	Help  string
 }
 
-// Code implements wire.Coded.
-func (c *Command) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (c *Command) Serialize(x *wire.Coder) {
 	wire.String(x, &c.Name, MaxName)
 	wire.String(x, &c.Usage, MaxUsage)
 	wire.String(x, &c.Help, MaxHelp)
@@ -106,12 +106,12 @@ func (b Bot) cost() int {
 	return n
 }
 
-// Code implements wire.Coded.
-func (b *Bot) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (b *Bot) Serialize(x *wire.Coder) {
 	wire.String(x, &b.ID, maxIdentity)
 	wire.Uint(x, &b.Since)
 	x.Bool(&b.Marked)
-	wire.List(x, &b.Commands, MaxCommands, func(x *wire.Coder, c *Command) { c.Code(x) })
+	wire.List(x, &b.Commands, MaxCommands, func(x *wire.Coder, c *Command) { c.Serialize(x) })
 }
 
 // Table holds all bots.
@@ -156,7 +156,7 @@ func (t *Table) Put(tn *turn.Turn, b Bot) {
 		b.Since = old.Since
 	}
 	t.rows.Put(b)
-	b.Code(tn.Journal.Put(table.Bots))
+	b.Serialize(tn.Journal.Put(table.Bots))
 	if len(b.Offered) > 0 {
 		b.serializeCommandLogIndexes(tn.Journal.Put(table.Offers))
 	}

@@ -273,7 +273,7 @@ func (s *store[T]) Bytes() int { return s.bytes + EntryCost*s.total + KeyCost*s.
 func (s *store[T]) Parts() []table.Part {
 	return []table.Part{{
 		Section: s.section,
-		Code:    func(x *wire.Coder) { s.logs.Code(x, maxRows, s.serializeKeyLog, nil) },
+		Code:    func(x *wire.Coder) { s.logs.Serialize(x, maxRows, s.serializeKeyLog, nil) },
 		Clone:   func() func(*wire.Coder) { return s.logs.Image(s.serializeKeyLog) },
 		Watch:   s.logs.Watch,
 	}}

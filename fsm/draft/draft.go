@@ -57,8 +57,8 @@ func (t Text) byteLen() (n int) {
 	return n
 }
 
-// Code implements wire.Coded.
-func (t *Text) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (t *Text) Serialize(x *wire.Coder) {
 	wire.String(x, &t.Place, maxPlace)
 	wire.List(x, &t.Lines, MaxLines, func(x *wire.Coder, l *string) { wire.String(x, l, MaxBytes) })
 }
@@ -76,12 +76,12 @@ func (d Draft) Key() id.Identity { return d.Who }
 
 func (d Draft) cost() int { return draftOverhead + d.byteLen() }
 
-// Code implements wire.Coded.
-func (d *Draft) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (d *Draft) Serialize(x *wire.Coder) {
 	wire.String(x, &d.Who, maxIdentity)
 	wire.Uint(x, &d.Kept)
 	wire.Int(x, &d.Until)
-	d.Text.Code(x)
+	d.Text.Serialize(x)
 }
 
 // userDrafts holds all drafts of one user. The embedded Draft is the newest.
@@ -109,7 +109,7 @@ func (u userDrafts) cost() int {
 }
 
 func (u *userDrafts) serializeOlderDrafts(x *wire.Coder) {
-	wire.List(x, &u.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
+	wire.List(x, &u.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Serialize(x) })
 }
 
 // Table holds all drafts.
@@ -184,7 +184,7 @@ func (t *Table) replaceDrafts(tn *turn.Turn, who id.Identity, all []Draft) {
 		return
 	}
 	r := userDrafts{Draft: all[len(all)-1]}
-	r.Code(tn.Journal.Put(table.Drafts))
+	r.Serialize(tn.Journal.Put(table.Drafts))
 	if len(all) > 1 {
 		r.earlier = slices.Clone(all[:len(all)-1])
 		r.serializeOlderDrafts(tn.Journal.Put(table.EarlierDrafts))

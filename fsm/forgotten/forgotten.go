@@ -37,7 +37,7 @@ type entryLog boundedlog.Methods[Entry]
 // New returns an empty table.
 func New() *Table {
 	return &Table{boundedlog.New(table.Forgotten, func(x *wire.Coder, e *Entry) {
-		e.ID.Code(x)
+		e.ID.Serialize(x)
 		wire.Int(x, &e.At)
 		wire.Uint(x, &e.Token)
 	})}

@@ -67,9 +67,9 @@ func (m Message) Cost() int {
 	return n
 }
 
-// Code implements wire.Coded.
-func (m *Message) Code(x *wire.Coder) {
-	m.ID.Code(x)
+// Serialize implements wire.Serializable.
+func (m *Message) Serialize(x *wire.Coder) {
+	m.ID.Serialize(x)
 	wire.Int(x, &m.Wall)
 	wire.String(x, &m.From, maxName)
 	wire.String(x, &m.Nick, maxName)
@@ -84,7 +84,7 @@ func (m *Message) Code(x *wire.Coder) {
 		wire.List(x, &r.Who, MaxReactors, func(x *wire.Coder, who *id.Identity) { wire.String(x, who, maxName) })
 	})
 	if reply {
-		m.ReplyTo.Code(x)
+		m.ReplyTo.Serialize(x)
 		wire.String(x, &m.Answers, maxName)
 		if m.ReplyTo.IsZero() {
 			x.Fail(wire.ErrCanonical)
@@ -104,7 +104,7 @@ type Table struct{ boundedlog.Log[Message] }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{boundedlog.New(table.Histories, func(x *wire.Coder, m *Message) { m.Code(x) })}
+	return &Table{boundedlog.New(table.Histories, func(x *wire.Coder, m *Message) { m.Serialize(x) })}
 }
 
 // Append adds a message to a place and drops the oldest ones over the limits. It returns

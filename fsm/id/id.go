@@ -94,8 +94,8 @@ type Session struct {
 	Number      uint64
 }
 
-// Code implements wire.Coded.
-func (s *Session) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (s *Session) Serialize(x *wire.Coder) {
 	wire.Fixed64(x, &s.Incarnation)
 	wire.Uint(x, &s.Number)
 }
@@ -120,8 +120,8 @@ type Event struct {
 	Sub   uint32
 }
 
-// Code implements wire.Coded.
-func (e *Event) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (e *Event) Serialize(x *wire.Coder) {
 	wire.Uint(x, &e.Index)
 	wire.Uint(x, &e.Sub)
 }

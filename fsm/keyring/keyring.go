@@ -51,8 +51,8 @@ func (k Key) First() bool { return k.Print == k.Who.First() }
 
 func (k Key) cost() int { return 350 }
 
-// Code implements wire.Coded.
-func (k *Key) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (k *Key) Serialize(x *wire.Coder) {
 	wire.String(x, &k.Print, maxName)
 	wire.String(x, &k.Who, maxName)
 	wire.Int(x, &k.Since)
@@ -78,8 +78,8 @@ func (c Code) Key() id.Identity { return c.Who }
 
 func (c Code) cost() int { return 350 }
 
-// Code implements wire.Coded.
-func (c *Code) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (c *Code) Serialize(x *wire.Coder) {
 	wire.String(x, &c.Who, maxName)
 	x.Raw(c.Proof[:])
 	wire.Int(x, &c.Until)
@@ -215,7 +215,7 @@ func (t *Table) Open(tn *turn.Turn, who id.Identity, p Proof, expire bool) {
 	c := Code{Who: who, Proof: p, Until: tn.Now.Add(CodeLife)}
 	t.codes.Put(c)
 	t.indexPairingCode(c)
-	c.Code(tn.Journal.Put(table.Codes))
+	c.Serialize(tn.Journal.Put(table.Codes))
 }
 
 // HasCode reports whether an identity has an unexpired one-time code.
@@ -341,7 +341,7 @@ func (t *Table) Erase(tn *turn.Turn, who id.Identity) {
 func (t *Table) putKey(tn *turn.Turn, k Key) {
 	t.keys.Put(k)
 	t.indexKey(k)
-	k.Code(tn.Journal.Put(table.Keys))
+	k.Serialize(tn.Journal.Put(table.Keys))
 	if k.Cause != 0 {
 		k.serializeCause(tn.Journal.Put(table.RemovalCauses))
 	}

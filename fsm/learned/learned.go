@@ -30,8 +30,8 @@ type row struct {
 // Key returns the login key.
 func (r row) Key() id.Fingerprint { return r.login }
 
-// Code implements wire.Coded.
-func (r *row) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *row) Serialize(x *wire.Coder) {
 	wire.String(x, &r.login, MaxFingerprintLen)
 	wire.String(x, &r.host, MaxFingerprintLen)
 	wire.String(x, &r.node, member.MaxName)
@@ -68,7 +68,7 @@ func (t *Table) Record(tn *turn.Turn, login, host id.Fingerprint, node string) {
 	r := row{login, host, node, tn.Index}
 	t.rows.Put(r)
 	t.updateAgeIndex(r)
-	r.Code(tn.Journal.Put(table.LearnedHostKeys))
+	r.Serialize(tn.Journal.Put(table.LearnedHostKeys))
 }
 
 func (t *Table) updateAgeIndex(r row) { t.oldest.Set(r.login, r.at) }

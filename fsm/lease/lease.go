@@ -225,7 +225,7 @@ func (t *Table) Conflict(n Nick, who id.Identity) (Status, bool) {
 
 func (t *Table) putIncarnation(tn *turn.Turn, i Incarnation) {
 	t.incarnations.Put(i)
-	i.Code(tn.Journal.Put(table.Incarnations))
+	i.Serialize(tn.Journal.Put(table.Incarnations))
 }
 
 func (t *Table) putSession(tn *turn.Turn, s Session) {
@@ -233,7 +233,7 @@ func (t *Table) putSession(tn *turn.Turn, s Session) {
 		t.ix.addSession(s)
 	}
 	t.sessions.Put(s)
-	s.Code(tn.Journal.Put(table.Sessions))
+	s.Serialize(tn.Journal.Put(table.Sessions))
 }
 
 func (t *Table) deleteSession(tn *turn.Turn, s Session) {
@@ -248,7 +248,7 @@ func (t *Table) putName(tn *turn.Turn, n Name) {
 	}
 	t.names.Put(nameRow{n})
 	t.ix.updateExpiry(n)
-	n.Code(tn.Journal.Put(table.Names))
+	n.Serialize(tn.Journal.Put(table.Names))
 }
 
 func (t *Table) deleteName(tn *turn.Turn, n Name) {

@@ -35,8 +35,8 @@ type Incarnation struct {
 // Key returns the incarnation's ID.
 func (i Incarnation) Key() id.Incarnation { return i.ID }
 
-// Code implements wire.Coded.
-func (i *Incarnation) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (i *Incarnation) Serialize(x *wire.Coder) {
 	wire.Fixed64(x, &i.ID)
 	wire.String(x, &i.Node, MaxNode)
 	wire.Uint(x, &i.Counter)
@@ -100,9 +100,9 @@ func (s Session) Print() id.Fingerprint {
 // Key returns the session's ID.
 func (s Session) Key() id.Session { return s.ID }
 
-// Code implements wire.Coded.
-func (s *Session) Code(x *wire.Coder) {
-	s.ID.Code(x)
+// Serialize implements wire.Serializable.
+func (s *Session) Serialize(x *wire.Coder) {
+	s.ID.Serialize(x)
 	wire.String(x, &s.Identity, MaxIdentity)
 	wire.String(x, &s.Nick, MaxNick)
 	wire.Int(x, &s.Since)
@@ -119,8 +119,8 @@ type Nick struct {
 	Skeletons [2]string
 }
 
-// Code implements wire.Coded.
-func (n *Nick) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (n *Nick) Serialize(x *wire.Coder) {
 	wire.String(x, &n.Display, MaxNick)
 	wire.String(x, &n.Key, MaxNick)
 	wire.String(x, &n.Skeletons[0], MaxSkeleton)
@@ -161,14 +161,14 @@ func (n Name) expiresAt() id.Time {
 	return n.GraceUntil
 }
 
-// Code implements wire.Coded.
-func (n *Name) Code(x *wire.Coder) {
-	n.Nick.Code(x)
+// Serialize implements wire.Serializable.
+func (n *Name) Serialize(x *wire.Coder) {
+	n.Nick.Serialize(x)
 	wire.String(x, &n.Owner, MaxIdentity)
 	wire.Uint(x, &n.Token)
 	wire.Int(x, &n.Since)
 	wire.Int(x, &n.Wall)
-	wire.List(x, &n.Sessions, maxSessions, func(x *wire.Coder, s *id.Session) { s.Code(x) })
+	wire.List(x, &n.Sessions, maxSessions, func(x *wire.Coder, s *id.Session) { s.Serialize(x) })
 	wire.Int(x, &n.GraceUntil)
 	x.Bool(&n.Registered)
 	wire.Int(x, &n.ReservedUntil)

@@ -43,8 +43,8 @@ type Member struct {
 // Key returns the node's id.
 func (m Member) Key() id.Node { return m.ID }
 
-// Code implements wire.Coded.
-func (m *Member) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (m *Member) Serialize(x *wire.Coder) {
 	wire.String(x, &m.ID, maxID)
 	wire.String(x, &m.Name, MaxName)
 	wire.String(x, &m.Peer, MaxAddr)
@@ -69,8 +69,8 @@ type Token struct {
 // Key returns the token's id.
 func (t Token) Key() string { return t.ID }
 
-// Code implements wire.Coded.
-func (t *Token) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (t *Token) Serialize(x *wire.Coder) {
 	wire.String(x, &t.ID, maxID)
 	x.Raw(t.Key256[:])
 	wire.Byte(x, &t.Role)
@@ -91,8 +91,8 @@ type Operator struct {
 // Key returns the identity.
 func (o Operator) Key() id.Identity { return o.ID }
 
-// Code implements wire.Coded.
-func (o *Operator) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (o *Operator) Serialize(x *wire.Coder) {
 	wire.String(x, &o.ID, maxID)
 	wire.String(x, &o.Note, MaxAddr)
 	wire.String(x, &o.By, maxID)
@@ -161,7 +161,7 @@ func (t *Table) Named(name string) (found Member, ok bool) {
 // PutMember stores a node and emits an event of the given kind.
 func (t *Table) PutMember(tn *turn.Turn, m Member, kind turn.Kind) id.Event {
 	t.members.Put(m)
-	m.Code(tn.Journal.Put(table.Members))
+	m.Serialize(tn.Journal.Put(table.Members))
 	return tn.Emit(turn.Event{Kind: kind, Node: m.ID, Nick: m.Name, Text: m.SSH})
 }
 
@@ -169,7 +169,7 @@ func (t *Table) PutMember(tn *turn.Turn, m Member, kind turn.Kind) id.Event {
 // NodeUp event already reports the change.
 func (t *Table) NoteIncarnation(tn *turn.Turn, m Member) {
 	t.members.Put(m)
-	m.Code(tn.Journal.Put(table.Members))
+	m.Serialize(tn.Journal.Put(table.Members))
 }
 
 // Replace makes m the only node, and removes all join tokens.
@@ -194,7 +194,7 @@ func (t *Table) Tokens() []Token { return t.tokens.Sorted() }
 // PutToken stores a join token and emits an event of the given kind.
 func (t *Table) PutToken(tn *turn.Turn, k Token, kind turn.Kind) id.Event {
 	t.tokens.Put(k)
-	k.Code(tn.Journal.Put(table.Tokens))
+	k.Serialize(tn.Journal.Put(table.Tokens))
 	return tn.Emit(turn.Event{Kind: kind, Key: k.ID, Node: k.Used, Identity: k.By})
 }
 
@@ -220,7 +220,7 @@ func (t *Table) Operators() []Operator { return t.operators.Sorted() }
 // PutOperator stores an operator.
 func (t *Table) PutOperator(tn *turn.Turn, o Operator) id.Event {
 	t.operators.Put(o)
-	o.Code(tn.Journal.Put(table.Operators))
+	o.Serialize(tn.Journal.Put(table.Operators))
 	return tn.Emit(turn.Event{Kind: turn.OperatorAdded, Identity: o.ID, Text: o.Note})
 }
 

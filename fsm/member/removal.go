@@ -20,8 +20,8 @@ type removal struct {
 // Key returns the node's id.
 func (r removal) Key() id.Node { return r.node }
 
-// Code implements wire.Coded.
-func (r *removal) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *removal) Serialize(x *wire.Coder) {
 	wire.String(x, &r.node, maxID)
 	wire.Int(x, &r.at)
 }
@@ -30,7 +30,7 @@ func (r *removal) Code(x *wire.Coder) {
 func (t *Table) NoteRemoval(tn *turn.Turn, n id.Node) {
 	r := removal{n, tn.Now}
 	t.removals.Put(r)
-	r.Code(tn.Journal.Put(table.Removals))
+	r.Serialize(tn.Journal.Put(table.Removals))
 }
 
 // MayForget reports whether a node was removed at least KeepRemoved ago, so that its row may be deleted.

@@ -32,8 +32,8 @@ type Secret struct {
 // Key returns SecretKey, because there is one row at most.
 func (Secret) Key() string { return SecretKey }
 
-// Code implements wire.Coded.
-func (s *Secret) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (s *Secret) Serialize(x *wire.Coder) {
 	wire.String(x, &s.Fingerprint, MaxFingerprint)
 	wire.String(x, &s.By, maxID)
 	wire.Int(x, &s.Wall)
@@ -77,7 +77,7 @@ func (t *Table) SetBlocked(tn *turn.Turn, name string, barred bool) bool {
 
 func (t *Table) putSecret(tn *turn.Turn, s Secret) {
 	t.secret.Put(s)
-	s.Code(tn.Journal.Put(table.Secrets))
+	s.Serialize(tn.Journal.Put(table.Secrets))
 }
 
 // inheritSecret carries the secret over into a new epoch. A revoked secret stays revoked and blocked node names stay

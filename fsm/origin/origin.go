@@ -67,12 +67,12 @@ func (p Person) Addresses() []string {
 	return slices.Compact(all)
 }
 
-// Code implements wire.Coded.
-func (p *Person) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (p *Person) Serialize(x *wire.Coder) {
 	wire.String(x, &p.Who, maxIdentity)
 	wire.Uint(x, &p.Noted)
 	wire.List(x, &p.Logins, maxLogins, func(x *wire.Coder, l *Login) {
-		l.Session.Code(x)
+		l.Session.Serialize(x)
 		wire.String(x, &l.Address, MaxAddress)
 	})
 }
@@ -121,7 +121,7 @@ func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Ses
 	p.Logins = append(p.Logins, l)
 	t.users.Put(p)
 	t.updateAgeIndex(p)
-	p.Code(tn.Journal.Put(table.Origins))
+	p.Serialize(tn.Journal.Put(table.Origins))
 	for t.users.Bytes() > MaxAll {
 		old, _, _ := t.oldest.First()
 		t.Forget(tn, old)

@@ -35,13 +35,13 @@ func (en Entry) Event() id.Event { return en.ID }
 func (en Entry) Cost() int { return 1 }
 
 func (en *Entry) serialize(x *wire.Coder) {
-	en.ID.Code(x)
+	en.ID.Serialize(x)
 	wire.Byte(x, &en.Kind)
 	wire.Byte(x, &en.Cause)
 	wire.Int(x, &en.At)
 	wire.Int(x, &en.Wall)
 	wire.Uint(x, &en.Token)
-	en.Session.Code(x)
+	en.Session.Serialize(x)
 	wire.String(x, &en.Identity, maxName)
 	wire.String(x, &en.Node, maxName)
 	wire.String(x, &en.By, maxName)

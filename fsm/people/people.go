@@ -78,15 +78,15 @@ func (p Person) cost() int {
 	return n
 }
 
-// Code implements wire.Coded.
-func (p *Person) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (p *Person) Serialize(x *wire.Coder) {
 	wire.String(x, &p.ID, maxName)
 	wire.String(x, &p.Nick, maxName)
 	wire.Int(x, &p.Seen)
 	wire.Int(x, &p.Wall)
 	wire.List(x, &p.KeyedPosts, MaxKeyedPosts, func(x *wire.Coder, l *KeyedPost) {
 		wire.String(x, &l.ID, MaxIdempotencyKey)
-		l.At.Code(x)
+		l.At.Serialize(x)
 	})
 	wire.List(x, &p.News, News, func(x *wire.Coder, n *RemovalNotice) {
 		wire.String(x, &n.Place, maxPlace)
@@ -261,7 +261,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 func (t *Table) put(tn *turn.Turn, p Person) {
 	t.rows.Put(p)
 	t.updateEvictionQueue(p)
-	p.Code(tn.Journal.Put(table.People))
+	p.Serialize(tn.Journal.Put(table.People))
 }
 
 // Parts returns the table's snapshot section. The lease table must be restored first, because rebuilding the eviction

@@ -50,8 +50,8 @@ func (m Mark) Key() id.Identity { return m.ID }
 
 func (m Mark) cost() int { return 200 + len(m.Text) }
 
-// Code implements wire.Coded.
-func (m *Mark) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (m *Mark) Serialize(x *wire.Coder) {
 	wire.String(x, &m.ID, maxIdentity)
 	m.Since.serialize(x)
 	wire.String(x, &m.Text, MaxBytes)
@@ -68,9 +68,9 @@ func (i Idle) Key() id.Session { return i.Session }
 
 func (i Idle) cost() int { return 100 }
 
-// Code implements wire.Coded.
-func (i *Idle) Code(x *wire.Coder) {
-	i.Session.Code(x)
+// Serialize implements wire.Serializable.
+func (i *Idle) Serialize(x *wire.Coder) {
+	i.Session.Serialize(x)
 	i.Since.serialize(x)
 }
 
@@ -115,7 +115,7 @@ func (t *Table) Counts() (marks, idles int) { return t.marks.Len(), t.idles.Len(
 func (t *Table) SetAway(tn *turn.Turn, who id.Identity, text string) {
 	m := Mark{who, backdatedTimestamp(tn, 0), text}
 	t.marks.Put(m)
-	m.Code(tn.Journal.Put(table.Aways))
+	m.Serialize(tn.Journal.Put(table.Aways))
 }
 
 // ClearAway removes an away mark and reports whether there was one.
@@ -136,7 +136,7 @@ func (t *Table) SetIdle(tn *turn.Turn, s id.Session, ago id.Duration) bool {
 	}
 	i := Idle{s, backdatedTimestamp(tn, ago)}
 	t.idles.Put(i)
-	i.Code(tn.Journal.Put(table.Idles))
+	i.Serialize(tn.Journal.Put(table.Idles))
 	return true
 }
 

@@ -59,8 +59,8 @@ func (r Row) cost() int {
 
 func (r Row) isEmpty() bool { return len(r.Values)+len(r.Ignores)+len(r.Quiet) == 0 }
 
-// Code implements wire.Coded.
-func (r *Row) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Row) Serialize(x *wire.Coder) {
 	wire.String(x, &r.ID, maxIdentity)
 	wire.List(x, &r.Values, len(definitions), func(x *wire.Coder, v *Value) {
 		wire.String(x, &v.Name, maxIdentity)
@@ -223,7 +223,7 @@ func (t *Table) put(tn *turn.Turn, r Row) {
 		return
 	}
 	t.rows.Put(r)
-	r.Code(tn.Journal.Put(table.Profiles))
+	r.Serialize(tn.Journal.Put(table.Profiles))
 }
 
 // Parts returns the table's snapshot sections.

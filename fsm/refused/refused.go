@@ -48,8 +48,8 @@ type Name struct {
 // Key implements table.Row.
 func (n Name) Key() ID { return n.ID }
 
-// Code implements wire.Coded.
-func (n *Name) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (n *Name) Serialize(x *wire.Coder) {
 	wire.String(x, &n.ID.Key, maxName)
 	wire.String(x, &n.ID.Who, maxIdentity)
 	wire.String(x, &n.Display, maxName)
@@ -108,7 +108,7 @@ func (t *Table) Put(tn *turn.Turn, n Name) id.Event {
 	n.Wall = tn.Wall
 	t.rows.Put(n)
 	t.addToIndexes(n)
-	n.Code(tn.Journal.Put(table.RefusedNames))
+	n.Serialize(tn.Journal.Put(table.RefusedNames))
 	return tn.Emit(turn.Event{Kind: turn.NameRefused, Key: n.ID.Key, Nick: n.Display, Identity: n.ID.Who, By: n.By})
 }
 

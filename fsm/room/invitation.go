@@ -20,8 +20,8 @@ func (i Invitation) Key() Participant { return i.Participant }
 
 func (i Invitation) cost() int { return 350 + len(i.Place) + len(i.Who) + len(i.Nick) }
 
-// Code implements wire.Coded.
-func (i *Invitation) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (i *Invitation) Serialize(x *wire.Coder) {
 	i.Participant.serialize(x)
 	wire.String(x, &i.By, maxPlace)
 	wire.String(x, &i.Nick, maxPlace)
@@ -35,7 +35,7 @@ func (t *Table) Invite(tn *turn.Turn, s Participant, nick string, by Actor) id.E
 		t.indexInvitation(i)
 	}
 	t.invitations.Put(i)
-	i.Code(tn.Journal.Put(table.Invitations))
+	i.Serialize(tn.Journal.Put(table.Invitations))
 	return tn.Emit(turn.Event{Kind: turn.Invited, Place: s.Place, Identity: by.Who, Nick: by.Nick, To: s.Who, ToNick: nick})
 }
 

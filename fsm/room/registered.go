@@ -16,8 +16,8 @@ type registeredOnlyRoom struct{ name string }
 // Key returns the room's name.
 func (r registeredOnlyRoom) Key() string { return r.name }
 
-// Code implements wire.Coded.
-func (r *registeredOnlyRoom) Code(x *wire.Coder) { wire.String(x, &r.name, MaxName) }
+// Serialize implements wire.Serializable.
+func (r *registeredOnlyRoom) Serialize(x *wire.Coder) { wire.String(x, &r.name, MaxName) }
 
 // Registered reports whether a room is only for registered users.
 func (t *Table) Registered(name string) bool { return t.registeredOnly.Has(name) }
@@ -29,7 +29,7 @@ func (t *Table) SetRegistered(tn *turn.Turn, name string, on bool, by Actor) id.
 		kind = turn.RoomForRegistered
 		c := registeredOnlyRoom{name}
 		t.registeredOnly.Put(c)
-		c.Code(tn.Journal.Put(table.RegisteredRooms))
+		c.Serialize(tn.Journal.Put(table.RegisteredRooms))
 	} else {
 		t.clearRegisteredOnly(tn, name)
 	}

@@ -115,18 +115,18 @@ func (r Room) cost() int {
 	return 800 + 2*len(r.Name) + len(r.Topic.Text) + len(r.Topic.Nick) + len(r.Skeletons[0]) + len(r.Skeletons[1])
 }
 
-// Code implements wire.Coded.
-func (r *Room) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Room) Serialize(x *wire.Coder) {
 	wire.String(x, &r.Name, MaxName)
 	wire.String(x, &r.By, maxPlace)
 	wire.Int(x, &r.Wall)
 	r.Topic.serialize(x)
 	x.Bool(&r.Private)
 	wire.Int(x, &r.Slow)
-	CodeSkeletons(x, &r.Skeletons)
+	SerializeSkeletons(x, &r.Skeletons)
 }
 
-func (r *Room) serializeCreationEvent(x *wire.Coder) { r.Made.Code(x) }
+func (r *Room) serializeCreationEvent(x *wire.Coder) { r.Made.Serialize(x) }
 
 func (r *Room) serializeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
@@ -143,8 +143,8 @@ func (r *Room) serializeCallTimes(x *wire.Coder) {
 
 func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
-// CodeSkeletons encodes or decodes the skeletons of a room name.
-func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
+// SerializeSkeletons encodes or decodes the skeletons of a room name.
+func SerializeSkeletons(x *wire.Coder, skeletons *[2]string) {
 	wire.String(x, &skeletons[0], maxSkeleton)
 	wire.String(x, &skeletons[1], maxSkeleton)
 }
@@ -182,11 +182,11 @@ func (m Member) Key() Participant { return m.Participant }
 
 func (m Member) cost() int { return 300 + len(m.Place) + len(m.Who) }
 
-// Code implements wire.Coded.
-func (m *Member) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (m *Member) Serialize(x *wire.Coder) {
 	m.Participant.serialize(x)
 	wire.Int(x, &m.Wall)
-	m.Since.Code(x)
+	m.Since.Serialize(x)
 	x.Bool(&m.Operator)
 	wire.Int(x, &m.Spoke)
 }
@@ -206,10 +206,10 @@ func (r Read) Key() Participant { return r.Participant }
 
 func (r Read) cost() int { return 200 + len(r.Place) + len(r.Who) }
 
-// Code implements wire.Coded.
-func (r *Read) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Read) Serialize(x *wire.Coder) {
 	r.Participant.serialize(x)
-	r.At.Code(x)
+	r.At.Serialize(x)
 }
 
 func (r *Read) serializeHasPostedFlag(x *wire.Coder) { x.Bool(&r.Wrote) }
@@ -416,7 +416,7 @@ func (t *Table) ReadTo(tn *turn.Turn, r Read) {
 	r.Wrote = old.Wrote
 	t.reads.Put(r)
 	t.indexReadPosition(r.Participant)
-	r.Code(tn.Journal.Put(table.Reads))
+	r.Serialize(tn.Journal.Put(table.Reads))
 }
 
 // Wrote reports whether the identity has posted in the place, as recorded by SetWrote.
@@ -465,7 +465,7 @@ func (t *Table) deleteReadPosition(tn *turn.Turn, s Participant) {
 func (t *Table) createRoom(tn *turn.Turn, name string, skeletons [2]string, by id.Identity) {
 	r := Room{Name: name, By: by, Wall: tn.Wall, Skeletons: skeletons}
 	t.addRoom(r)
-	r.Code(tn.Journal.Put(table.Rooms))
+	r.Serialize(tn.Journal.Put(table.Rooms))
 }
 
 func (t *Table) addRoom(r Room) {
@@ -512,12 +512,12 @@ func (t *Table) indexReadPosition(s Participant) {
 
 func (t *Table) putRoom(tn *turn.Turn, r Room) {
 	t.rooms.Put(r)
-	r.Code(tn.Journal.Put(table.Rooms))
+	r.Serialize(tn.Journal.Put(table.Rooms))
 }
 
 func (t *Table) putMember(tn *turn.Turn, m Member) {
 	t.members.Put(m)
-	m.Code(tn.Journal.Put(table.Memberships))
+	m.Serialize(tn.Journal.Put(table.Memberships))
 }
 
 func cloneAndInsertSorted[T cmp.Ordered](list []T, v T) []T {

@@ -89,7 +89,7 @@ func TestSettingsStayWithinBounds(t *testing.T) {
 func TestSnapshotWithUnknownSettingIsRejected(t *testing.T) {
 	var e wire.Encoder
 	e.Uint(1)
-	(&Row{Name: "no.such"}).Code(e.Coder())
+	(&Row{Name: "no.such"}).Serialize(e.Coder())
 	d := wire.NewDecoder(e.Bytes())
 	New().Parts()[0].Code(d.Coder())
 	if d.Done() == nil {

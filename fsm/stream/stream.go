@@ -35,8 +35,8 @@ type Stream struct {
 // Key returns the incarnation.
 func (s Stream) Key() id.Incarnation { return s.ID }
 
-// Code implements wire.Coded.
-func (s *Stream) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (s *Stream) Serialize(x *wire.Coder) {
 	wire.Fixed64(x, &s.ID)
 	wire.Uint(x, &s.Last)
 	wire.List(x, &s.Ring, Window, func(x *wire.Coder, a *Answer) { a.serialize(x) })
@@ -44,7 +44,7 @@ func (s *Stream) Code(x *wire.Coder) {
 
 func (a *Answer) serialize(x *wire.Coder) {
 	wire.Uint(x, &a.Code)
-	a.Event.Code(x)
+	a.Event.Serialize(x)
 	wire.Uint(x, &a.Token)
 }
 
@@ -76,7 +76,7 @@ func New() *Table {
 func (t *Table) Open(tn *turn.Turn, inc id.Incarnation) {
 	s := Stream{ID: inc}
 	t.rows.Put(s)
-	s.Code(tn.Journal.Put(table.Streams))
+	s.Serialize(tn.Journal.Put(table.Streams))
 }
 
 // Close ends the stream of an incarnation. Unapplied commands will never run.

@@ -28,12 +28,12 @@ type Part struct {
 // each decoded row.
 func RowsPart[K comparable, R Row[K], P interface {
 	*R
-	wire.Coded
+	wire.Serializable
 }](s Section, t Map[K, R], add func(R)) Part {
-	row := func(x *wire.Coder, r *R) { P(r).Code(x) }
+	row := func(x *wire.Coder, r *R) { P(r).Serialize(x) }
 	return Part{
 		Section: s,
-		Code:    func(x *wire.Coder) { t.Code(x, maxRows, row, add) },
+		Code:    func(x *wire.Coder) { t.Serialize(x, maxRows, row, add) },
 		Clone:   func() func(*wire.Coder) { return t.Image(row) },
 		Watch:   t.Watch,
 	}
@@ -70,7 +70,7 @@ func ColumnPart[K comparable, R Row[K]](s Section, t Map[K, R], field func(*R, *
 	}
 }
 
-func (m *shardedMap[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
+func (m *shardedMap[K, R]) Serialize(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
 	if !x.Reading() {
 		m.encodeRows(x, row)
 		return

@@ -53,10 +53,10 @@ type Map[K comparable, R Row[K]] interface {
 	Any(f func(R) bool) bool
 	// Where returns the rows for which f returns true, in key order. It scans all rows but sorts only the matches.
 	Where(f func(R) bool) []R
-	// Code encodes or decodes the row count, which may not exceed limit, followed by the rows in key order. The row
+	// Serialize encodes or decodes the row count, which may not exceed limit, followed by the rows in key order. The row
 	// function encodes or decodes a single row. If add is not nil, it is called for each decoded row. Decoding fails
 	// on a duplicate or out-of-order row, so that a table has exactly one encoding.
-	Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
+	Serialize(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
 	// Image captures the current rows and returns a function that encodes them in the format that Code decodes. That
 	// function is safe to call while the map is being modified.
 	Image(row func(*wire.Coder, *R)) func(*wire.Coder)

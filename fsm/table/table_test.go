@@ -16,7 +16,7 @@ type row struct{ k, v int }
 
 func (r row) Key() int { return r.k }
 
-func (r *row) Code(x *wire.Coder) {
+func (r *row) Serialize(x *wire.Coder) {
 	k, v := uint64(r.k), uint64(r.v)
 	wire.Uint(x, &k)
 	wire.Uint(x, &v)
@@ -89,7 +89,7 @@ func TestCloneIsSafeToReadWhileOriginalIsModified(t *testing.T) {
 			var e wire.Encoder
 			rows := clone.Sorted()
 			for _, r := range rows {
-				r.Code(e.Coder())
+				r.Serialize(e.Coder())
 				if was[r.k] != r.v {
 					t.Errorf("%d is %d, was %d", r.k, r.v, was[r.k])
 				}
@@ -132,16 +132,16 @@ func TestJournalEncodesDistinctChangesDifferently(t *testing.T) {
 	var seen [][]byte
 	for _, record := range []func(*Journal){
 		func(*Journal) {},
-		func(j *Journal) { (&row{1, 2}).Code(j.Put(Names)) },
-		func(j *Journal) { (&row{2, 1}).Code(j.Put(Names)) },
-		func(j *Journal) { (&row{1, 2}).Code(j.Put(Sessions)) },
+		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Names)) },
+		func(j *Journal) { (&row{2, 1}).Serialize(j.Put(Names)) },
+		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Sessions)) },
 		func(j *Journal) { j.Delete(Names, "1") },
 		func(j *Journal) { j.Delete(Names, "2") },
-		func(j *Journal) { (&row{1, 2}).Code(j.Put(Names)); j.Delete(Names, "1") },
-		func(j *Journal) { j.Delete(Names, "1"); (&row{1, 2}).Code(j.Put(Names)) },
+		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Names)); j.Delete(Names, "1") },
+		func(j *Journal) { j.Delete(Names, "1"); (&row{1, 2}).Serialize(j.Put(Names)) },
 	} {
 		var j Journal
-		(&row{9, 9}).Code(j.Put(Meta))
+		(&row{9, 9}).Serialize(j.Put(Meta))
 		j.Reset()
 		record(&j)
 		for _, other := range seen {

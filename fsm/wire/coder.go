@@ -2,8 +2,8 @@ package wire
 
 import "encoding/binary"
 
-// Coded is implemented by types that use a single Code method for both encoding and decoding.
-type Coded interface{ Code(*Coder) }
+// Serializable is implemented by types that use a single Serialize method for both encoding and decoding.
+type Serializable interface{ Serialize(*Coder) }
 
 // Coder either encodes or decodes a value, so that one list of fields serves both directions:
 //

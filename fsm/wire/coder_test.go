@@ -26,7 +26,7 @@ type outerValue struct {
 	Items []innerValue
 }
 
-func (o *outerValue) Code(x *Coder) {
+func (o *outerValue) Serialize(x *Coder) {
 	Byte(x, &o.Small)
 	x.Bool(&o.Yes)
 	x.Blob(1<<20, func() {
@@ -52,16 +52,16 @@ func TestCoderRoundTrip(t *testing.T) {
 			rapid.Uint64().Draw(t, "fixed"), rapid.Int64().Draw(t, "below"), [3]byte{1, 2, 3}, rapid.SliceOfN(part, 1, 20).Draw(t, "items"),
 		}
 		e := NewEncoder([]byte("front"))
-		o.Code(e.Coder())
+		o.Serialize(e.Coder())
 		d := NewDecoder(e.Bytes()[5:])
 		decoded := outerValue{Items: []innerValue{{Text: "old"}}}
-		decoded.Code(d.Coder())
+		decoded.Serialize(d.Coder())
 		if d.Done() != nil || !reflect.DeepEqual(decoded, o) {
 			t.Fatalf("%+v came back as %+v: %v", o, decoded, d.Err())
 		}
 		// Input that is truncated at any point must be rejected.
 		d = NewDecoder(e.Bytes()[5 : 5+rapid.IntRange(0, e.Len()-6).Draw(t, "cut")])
-		decoded.Code(d.Coder())
+		decoded.Serialize(d.Coder())
 		if d.Done() == nil {
 			t.Fatal("half of it was taken")
 		}

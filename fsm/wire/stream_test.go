@@ -34,7 +34,7 @@ func TestStreamEncodingMatchesBufferEncoding(t *testing.T) {
 		body := func(x *Coder) {
 			for range times {
 				for i := range values {
-					values[i].Code(x)
+					values[i].Serialize(x)
 					x.Pass()
 				}
 			}
@@ -58,7 +58,7 @@ func TestStreamEncodingMatchesBufferEncoding(t *testing.T) {
 		x.Section(func(x *Coder) {
 			for i := range times * len(values) {
 				var decoded outerValue
-				decoded.Code(x)
+				decoded.Serialize(x)
 				if x.Err() != nil || !reflect.DeepEqual(decoded, values[i%len(values)]) {
 					t.Fatalf("value %d is %+v: %v", i, decoded, x.Err())
 				}

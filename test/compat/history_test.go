@@ -85,7 +85,7 @@ func summarizeArchive(t *testing.T, all archival.Batch) listing {
 			t.Errorf("erased text is back: %+v", row)
 		}
 		e := wire.NewEncoder(encoded[row.Place])
-		row.Code(e.Coder())
+		row.Serialize(e.Coder())
 		encoded[row.Place] = e.Bytes()
 		rows[row.Place]++
 	}

@@ -184,7 +184,7 @@ func (r record) hasKey() bool {
 }
 
 // decode decodes the last column into v, and reports whether its checksum and encoding are valid.
-func (r record) decode(owner string, v wire.Coded) bool {
+func (r record) decode(owner string, v wire.Serializable) bool {
 	data := r.columns[len(r.columns)-1]
 	end := len(data) - 4
 	table := crc32.MakeTable(crc32.Castagnoli)
@@ -192,7 +192,7 @@ func (r record) decode(owner string, v wire.Coded) bool {
 		return false
 	}
 	x := wire.NewDecoder(data[:end]).Coder()
-	v.Code(x)
+	v.Serialize(x)
 	return x.Done() == nil
 }
 

@@ -21,10 +21,10 @@ const (
 // versionRange selects the rows and erasures with versions in (After, Through]. It is the payload of peer.MsgDigest.
 type versionRange struct{ After, Through id.Event }
 
-// Code implements wire.Coded.
-func (v *versionRange) Code(x *wire.Coder) {
-	v.After.Code(x)
-	v.Through.Code(x)
+// Serialize implements wire.Serializable.
+func (v *versionRange) Serialize(x *wire.Coder) {
+	v.After.Serialize(x)
+	v.Through.Serialize(x)
 }
 
 func toVersionRange(r archival.Range) versionRange {
@@ -39,9 +39,9 @@ type pageRequest struct {
 	FromPlace string // the place at which the requested part starts; empty for the first part
 }
 
-// Code implements wire.Coded.
-func (r *pageRequest) Code(x *wire.Coder) {
-	r.versionRange.Code(x)
+// Serialize implements wire.Serializable.
+func (r *pageRequest) Serialize(x *wire.Coder) {
+	r.versionRange.Serialize(x)
 	acceptsParts := true // release 0.7.0 splits a page only if this is set
 	x.Bool(&acceptsParts)
 	wire.String(x, &r.FromPlace, pageBytes)
@@ -60,14 +60,14 @@ type changesPage struct {
 	NextPlace   string          // the place whose erasures start the next part; empty in the last part
 }
 
-// Code implements wire.Coded.
-func (p *changesPage) Code(x *wire.Coder) {
-	p.Batch.Code(x)
-	p.Reached.Code(x)
-	p.Covered.Code(x)
+// Serialize implements wire.Serializable.
+func (p *changesPage) Serialize(x *wire.Coder) {
+	p.Batch.Serialize(x)
+	p.Reached.Serialize(x)
+	p.Covered.Serialize(x)
 	wire.Uint(x, &p.Newest)
-	p.Gaps.Code(x)
-	p.Holes.Code(x)
+	p.Gaps.Serialize(x)
+	p.Holes.Serialize(x)
 	wire.String(x, &p.NextPlace, pageBytes)
 }
 
@@ -90,17 +90,17 @@ func (p *changesPage) trimToPart(fromPlace string) {
 // digest is an order-independent hash of a set of rows and erasures. It is the response to peer.MsgDigest.
 type digest struct{ Count, Sum uint64 }
 
-// Code implements wire.Coded.
-func (d *digest) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (d *digest) Serialize(x *wire.Coder) {
 	wire.Uint(x, &d.Count)
 	wire.Fixed64(x, &d.Sum)
 }
 
 func (d *digest) add(b archival.Batch) {
 	var e wire.Encoder
-	addRecord := func(c wire.Coded) {
+	addRecord := func(c wire.Serializable) {
 		e.Reset()
-		c.Code(e.Coder())
+		c.Serialize(e.Coder())
 		hash := sha256.Sum256(e.Bytes())
 		d.Count, d.Sum = d.Count+1, d.Sum+binary.BigEndian.Uint64(hash[:])
 	}
@@ -140,7 +140,7 @@ func (a *Archiver) Serve(peers *peer.Peers) {
 }
 
 // decodeRequest decodes the request of a peer. It returns archival.ErrNone if this node has no archive yet.
-func (a *Archiver) decodeRequest(payload []byte, request wire.Coded) error {
+func (a *Archiver) decodeRequest(payload []byte, request wire.Serializable) error {
 	if !a.Report().Kept {
 		return archival.ErrNone
 	}

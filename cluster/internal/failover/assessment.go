@@ -29,8 +29,8 @@ const (
 	fit
 )
 
-// Code implements wire.Coded.
-func (a *leaderAssessment) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (a *leaderAssessment) Serialize(x *wire.Coder) {
 	x.Flags(&a.suspects, &a.electionStarted)
 	wire.Uint(x, &a.logTerm)
 	wire.Uint(x, &a.logIndex)

@@ -238,8 +238,8 @@ type discoveryResponse struct {
 	members           []endpoint // the members' addresses as known to the responder
 }
 
-// Code implements wire.Coded.
-func (r *discoveryResponse) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *discoveryResponse) Serialize(x *wire.Coder) {
 	wire.String(x, &r.name, member.MaxName)
 	x.Bool(&r.callerUnreachable)
 	wire.String(x, &r.duplicateAddr, member.MaxAddr)

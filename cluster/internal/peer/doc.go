@@ -26,7 +26,7 @@
 // send it.
 //
 //  1. Append a kind to message.go.
-//  2. Give the payload a type with a Code method, like request in package secrets. Bound each string and list.
+//  2. Give the payload a type with a Serialize method, like request in package secrets. Bound each string and list.
 //  3. Register the handler in the constructor of the component that answers, as roster.NewAuthorizer does. A one-way
 //     handler must not block.
 //  4. Call with a deadline from the node's timing.Timing. base.ParallelMap and base.AtLeastN ask several nodes at

@@ -37,16 +37,16 @@ const (
 )
 
 // Encode returns the bytes of a message.
-func Encode(m wire.Coded) []byte {
+func Encode(m wire.Serializable) []byte {
 	var e wire.Encoder
-	m.Code(e.Coder())
+	m.Serialize(e.Coder())
 	return e.Bytes()
 }
 
 // Decode reads a message. It ignores fields that a later release has added at the end.
-func Decode(b []byte, m wire.Coded) error {
+func Decode(b []byte, m wire.Serializable) error {
 	d := wire.NewDecoder(b)
-	m.Code(d.Coder())
+	m.Serialize(d.Coder())
 	return d.Err()
 }
 

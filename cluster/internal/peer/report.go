@@ -55,8 +55,8 @@ type ErasedBySize struct {
 	Last     id.Wall // when the size limit last caused messages to be erased
 }
 
-// Code implements wire.Coded.
-func (e *ErasedBySize) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (e *ErasedBySize) Serialize(x *wire.Coder) {
 	wire.Int(x, &e.Messages)
 	wire.Int(x, &e.Last)
 }
@@ -93,14 +93,14 @@ func (a Archive) Seeking() bool { return len(a.Lacks().Without(a.Unfillable...))
 
 func (a *Archive) serializeFields(x *wire.Coder) {
 	x.Bool(&a.Kept)
-	a.Coverage.Code(x)
+	a.Coverage.Serialize(x)
 	wire.Int(x, &a.Messages)
 	wire.Int(x, &a.FileBytes)
 	wire.Int(x, &a.Unindexed)
 	wire.Uint(x, &a.Stored)
 	wire.Uint(x, &a.Queued)
 	wire.String(x, &a.Trouble, maxReasonLen)
-	a.Sought.Code(x)
+	a.Sought.Serialize(x)
 	wire.String(x, &a.Waits, maxReasonLen)
 }
 
@@ -111,8 +111,8 @@ const (
 	maxHealthLen          = 32   // max bytes in Report.Health
 )
 
-// Code implements wire.Coded.
-func (r *Report) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *Report) Serialize(x *wire.Coder) {
 	wire.Uint(x, &r.Applied)
 	wire.Uint(x, &r.Sessions)
 	wire.Uint(x, &r.Term)
@@ -131,9 +131,9 @@ func (r *Report) Code(x *wire.Coder) {
 	wire.Int(x, &r.Unscrubbed.Since)
 	x.Bool(&r.Unscrubbed.Overdue)
 	wire.String(x, &r.Health, maxHealthLen)
-	r.Archive.CodeHoles(x)
-	r.Archive.Unfillable.Code(x)
-	r.ErasedBySize.Code(x)
+	r.Archive.SerializeHoles(x)
+	r.Archive.Unfillable.Serialize(x)
+	r.ErasedBySize.Serialize(x)
 	wire.Int(x, &r.Disk.Size)
 	wire.Int(x, &r.Disk.Free)
 	wire.Int(x, &r.Disk.Copies)

@@ -29,7 +29,7 @@ type ErasedCounter struct {
 func NewErasedCounter(stable raft.StableStore) *ErasedCounter {
 	t := &ErasedCounter{stable: stable, changed: base.NewSignal()}
 	if saved, err := stable.Get([]byte(erasedCounterKey)); err == nil {
-		t.erased.Code(wire.NewDecoder(saved).Coder())
+		t.erased.Serialize(wire.NewDecoder(saved).Coder())
 	}
 	return t
 }
@@ -66,7 +66,7 @@ func (c *ErasedCounter) Run(ctx context.Context, write func(what string, write f
 		}
 		var e wire.Encoder
 		erased := c.Get()
-		erased.Code(e.Coder())
+		erased.Serialize(e.Coder())
 		_ = write("save what retention has erased", func() error { return c.stable.Set([]byte(erasedCounterKey), e.Bytes()) }) // a failed write halts the node
 	}
 }

@@ -92,8 +92,8 @@ type request struct {
 	pub      []byte // the caller's public key, for issuing a new certificate
 }
 
-// Code implements wire.Coded.
-func (r *request) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *request) Serialize(x *wire.Coder) {
 	wire.Uint(x, &r.hostKeys)
 	x.Bool(&r.wantsKey)
 	peer.SerializeCAVersion(x, &r.ca)
@@ -106,8 +106,8 @@ type response struct {
 	grant IssuedCredentials
 }
 
-// Code implements wire.Coded.
-func (r *response) Code(x *wire.Coder) {
+// Serialize implements wire.Serializable.
+func (r *response) Serialize(x *wire.Coder) {
 	wire.Uint(x, &r.host.Version)
 	peer.SerializeSecrets(x, &r.host.Now, &r.host.Next, &r.grant.Authority, &r.grant.CA, &r.grant.Cert)
 }

@@ -77,7 +77,7 @@ func TestHostKeysArePersistedBeforeUseAndNeverDowngraded(t *testing.T) {
 
 // The encoding must not change, because other releases decode it.
 func TestSecretsWireFormatIsStable(t *testing.T) {
-	for want, m := range map[string]wire.Coded{
+	for want, m := range map[string]wire.Serializable{
 		"\x05\x01\x06\x01f\x01p": &request{hostKeys: 5, wantsKey: true, ca: transport.CAVersion{Generation: 6, Fingerprint: "f"}, pub: []byte("p")},
 		"\x05\x01n\x01x\x01a\x01c\x01e": &response{
 			HostKeys{Version: 5, Now: []byte("n"), Next: []byte("x")}, IssuedCredentials{Authority: []byte("a"), CA: []byte("c"), Cert: []byte("e")},
@@ -93,7 +93,7 @@ func FuzzDecodeSecrets(f *testing.F) {
 	f.Add(peer.Encode(&request{hostKeys: 5, pub: []byte("p")}))
 	f.Add(peer.Encode(&response{host: HostKeys{Version: 5, Now: []byte("n")}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, m := range []wire.Coded{new(request), new(response)} {
+		for _, m := range []wire.Serializable{new(request), new(response)} {
 			if peer.Decode(b, m) == nil && !bytes.HasPrefix(b, peer.Encode(m)) {
 				t.Errorf("%x is read and written as %x", b, peer.Encode(m))
 			}

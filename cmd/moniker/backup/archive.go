@@ -37,9 +37,9 @@ func writeArchive(w io.Writer, source Source) (*fsm.Image, error) {
 		return nil, err
 	}
 	var item, items wire.Encoder
-	add := func(c wire.Coded) {
+	add := func(c wire.Serializable) {
 		item.Reset()
-		c.Code(item.Coder())
+		c.Serialize(item.Coder())
 		items.Blob(item.Bytes())
 	}
 	flush := func() error {
@@ -116,8 +116,8 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 // which are the ranges of messages that are missing because of damage and have not been accepted as lost.
 type damagedRangesItem struct{ coverage *archival.Coverage }
 
-// Code implements wire.Coded.
-func (h damagedRangesItem) Code(x *wire.Coder) { h.coverage.CodeHoles(x) }
+// Serialize implements wire.Serializable.
+func (h damagedRangesItem) Serialize(x *wire.Coder) { h.coverage.SerializeHoles(x) }
 
 type itemReader struct {
 	in   *bufio.Reader
@@ -125,7 +125,7 @@ type itemReader struct {
 }
 
 // next decodes the next item. It returns false for the empty item that terminates the list.
-func (r *itemReader) next(item wire.Coded) (bool, error) {
+func (r *itemReader) next(item wire.Serializable) (bool, error) {
 	n, err := binary.ReadUvarint(r.in)
 	if err != nil || n == 0 {
 		return false, err
@@ -138,6 +138,6 @@ func (r *itemReader) next(item wire.Coded) (bool, error) {
 		return false, err
 	}
 	d := wire.NewDecoder(r.data)
-	item.Code(d.Coder())
+	item.Serialize(d.Coder())
 	return true, d.Done()
 }

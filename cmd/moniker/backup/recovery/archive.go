@@ -53,7 +53,7 @@ func openArchiveToInspect(f *datadir.Directory, r datadir.Record) (*archive.DB, 
 
 func writePendingChanges(f *datadir.Directory, q cluster.Sequel) error {
 	var e wire.Encoder
-	q.Code(e.Coder())
+	q.Serialize(e.Coder())
 	return f.Write(pendingChangesFile, e.Bytes())
 }
 
@@ -68,7 +68,7 @@ func applyPendingChanges(f *datadir.Directory, db cluster.ArchiveStore) error {
 	}
 	var q cluster.Sequel
 	d := wire.NewDecoder(data)
-	q.Code(d.Coder())
+	q.Serialize(d.Coder())
 	if d.Done() != nil {
 		return datadir.Damaged(f.Path(pendingChangesFile), d.Done().Error())
 	}
