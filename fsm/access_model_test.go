@@ -81,7 +81,7 @@ func (m *accessModel) applyCommand(c Command, s *State) {
 		m.team[owner(c.Owner.First())] = c.Nick.Key
 	case LeaveTeam:
 		m.revokeAllAccess(c.Who)
-	case ForgetPerson:
+	case ForgetUser:
 		m.revokeAllAccess(owner(c.Who.First()))
 	}
 	m.loadKeyOwners(s)
@@ -151,7 +151,7 @@ func (g *logGenerator) randomAccessCommand() Command {
 		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepName{s, g.randomToken(s), false}, ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key},
 		FreeName{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameName{g.randomNick().Key, g.randomNick(), ""},
 		AssignKey{who, key, ""}, AssignKey{who, key, ""}, RevokeKey{who, key, ""}, RevokeKey{who, who.First(), ""},
-		ForgetPerson{Who: who}, g.randomLevel4Command(), g.randomLevel4Command(), g.randomLevel4Command(),
+		ForgetUser{Who: who}, g.randomLevel4Command(), g.randomLevel4Command(), g.randomLevel4Command(),
 		SetPush{s, g.randomToken(s), profile.On, fmt.Sprint("topic", g.s.Applied())},
 	}
 	all = slices.DeleteFunc(all, func(command Command) bool { return command.Kind().Level() > g.s.Level() })

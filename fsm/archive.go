@@ -121,12 +121,12 @@ func (s *State) Readable(who id.Identity, place string) (archival.Span, bool) {
 	return archival.Span{Place: place, After: r.Made}, room.MayRead(who, place, s.rooms.In(place, who))
 }
 
-// MayForget is a dry run of ForgetPerson. It returns the identities that the command would erase, and the command's
+// MayForget is a dry run of ForgetUser. It returns the identities that the command would erase, and the command's
 // answer. The user's own identity comes first. The others are the identities that the user's additional keys had
 // before they were added, because messages may have been posted under those identities.
 func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 	who, admitted := s.keys.Who(named.First())
-	switch a, newer := RefuseNewer(ForgetPerson{}, s.meta.level); {
+	switch a, newer := RefuseNewer(ForgetUser{}, s.meta.level); {
 	case newer:
 		return nil, a
 	case !room.ValidPartner(named):

@@ -58,7 +58,7 @@ func TestSelfErasureIsAudited(t *testing.T) {
 	v.wantRefused(ForgetSelf{}, TooSoon)
 	st.mustApply(upgradedIncA, SetSetting{setting.Forget, 0, ""})
 	v.wantRefused(ForgetSelf{}, NoForget)
-	st.mustApply(upgradedIncA, ForgetPerson{Who: bob})
+	st.mustApply(upgradedIncA, ForgetUser{Who: bob})
 	if got := cloneViaSnapshot(t, st.s).AuditLog().Entries(); !slices.Equal(got, want) {
 		t.Errorf("the audit has %+v, want %+v", got, want)
 	}

@@ -86,7 +86,7 @@ const (
 	KindExpire
 	KindRoomRetain
 	KindRetain
-	KindForgetPerson
+	KindForgetUser
 	KindForgetSelf
 	KindDeleteRoom
 	KindDeleteMessage
@@ -190,7 +190,7 @@ var commandSpecs = [...]struct {
 	KindExpire:            {Expire{}, 3},
 	KindRoomRetain:        {RoomRetain{}, 3},
 	KindRetain:            {Retain{}, 3},
-	KindForgetPerson:      {ForgetPerson{}, 3},
+	KindForgetUser:        {ForgetUser{}, 3},
 	KindForgetSelf:        {ForgetSelf{}, 3},
 	KindDeleteRoom:        {DeleteRoom{}, 3},
 	KindDeleteMessage:     {DeleteMessage{}, 3},

@@ -113,7 +113,7 @@ func (s *State) RepeatErasures(b archival.Batch) {
 }
 
 func (t *tx) reapplyErasure(e archival.Erasure) {
-	if e.OfPerson() {
+	if e.OfUser() {
 		t.endConversations(t.history.Forget(t.Turn, []id.Identity{e.Who}))
 		return
 	}

@@ -159,30 +159,30 @@ func (t *tx) closeRoom(name string, by room.Actor) {
 	}
 }
 
-// ForgetPerson erases a user on behalf of an operator. It removes the user's records, messages and direct
+// ForgetUser erases a user on behalf of an operator. It removes the user's records, messages and direct
 // conversations, and references to the user in other messages. The user's sessions end, and all their nicknames are
 // released, even registered ones. The user need not have a record in the state. Cluster operators cannot be erased.
 //
 // The user's bans and mutes are retained, along with the keys to which they apply. The record of the user's past
 // actions as a cluster operator is also retained.
 //
-// ForgetPerson erases everything in one log entry, so that no reader sees a partial result. It is the only command
+// ForgetUser erases everything in one log entry, so that no reader sees a partial result. It is the only command
 // that scans entire tables.
-type ForgetPerson struct {
+type ForgetUser struct {
 	Who id.Identity // a guest identity, or any key of the user
 	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (ForgetPerson) Kind() Kind { return KindForgetPerson }
+func (ForgetUser) Kind() Kind { return KindForgetUser }
 
-func (c ForgetPerson) serializeFields(x *wire.Coder) Command {
+func (c ForgetUser) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Who, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c ForgetPerson) run(t *tx) Answer {
+func (c ForgetUser) run(t *tx) Answer {
 	identities, a := t.MayForget(c.Who)
 	if a.Code != OK {
 		return a
@@ -201,7 +201,7 @@ const (
 	selfEraseGlobalInterval = 10 * id.Second
 )
 
-// ForgetSelf erases the session's own user, with the same effect as ForgetPerson. It is refused with TooSoon if it
+// ForgetSelf erases the session's own user, with the same effect as ForgetUser. It is refused with TooSoon if it
 // exceeds the rate limit, and with NoForget if self-erasure is disabled.
 type ForgetSelf struct {
 	Session id.Session

@@ -89,7 +89,7 @@ func findSectionsContaining(s *State, texts ...string) (found []string) {
 func (g *logGenerator) randomErasureCommand(s id.Session) Command {
 	switch g.intN(8, "of erasure") {
 	case 0:
-		return ForgetPerson{g.randomIdentity(), ""}
+		return ForgetUser{g.randomIdentity(), ""}
 	case 1:
 		return ForgetSelf{s, g.randomToken(s)}
 	case 2:
@@ -141,7 +141,7 @@ func TestStateAndArchiveAgreeAfterRandomErasures(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range []Kind{KindPost, KindReact, KindForgetPerson, KindForgetSelf, KindDeleteRoom, KindDeleteMessage, KindClear} {
+	for _, k := range []Kind{KindPost, KindReact, KindForgetUser, KindForgetSelf, KindDeleteRoom, KindDeleteMessage, KindClear} {
 		if accepted[k] == 0 {
 			t.Errorf("no command of kind %d was accepted", k)
 		}
@@ -186,7 +186,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 		zoe.mustApply(c)
 	}
 
-	st.mustApply(upgradedIncA, ForgetPerson{Who: early.who})
+	st.mustApply(upgradedIncA, ForgetUser{Who: early.who})
 	st.reloadFromSnapshot()
 	record := fmt.Sprint(st.s.forgotten.Parts()[0].Section, ":")
 	if got, want := findSectionsContaining(st.s, "zoe", "zphone", "zsecret", "192.0.2.77"), []string{record + "zoe", record + "zphone"}; !slices.Equal(got, want) {
@@ -221,13 +221,13 @@ func TestAllKeysOfUserStayMutedAfterSelfErasure(t *testing.T) {
 func TestInvalidErasuresAreRefused(t *testing.T) {
 	st := newHarnessAtLevel(t, 2)
 	v := st.logIn("alice", ForUser)
-	st.wantRefused(upgradedIncA, ForgetPerson{Who: alice}, NeedsLevel)
+	st.wantRefused(upgradedIncA, ForgetUser{Who: alice}, NeedsLevel)
 	st.wantRefused(upgradedIncA, DeleteRoom{Room: room.Lobby}, NeedsLevel)
 	st.mustApply(0, RaiseLevel{Level: 3})
 	st.mustApply(upgradedIncA, AddOperator{alice, "", ""})
-	st.wantRefused(upgradedIncA, ForgetPerson{Who: alice}, IsOperator)
+	st.wantRefused(upgradedIncA, ForgetUser{Who: alice}, IsOperator)
 	v.wantRefused(ForgetSelf{}, IsOperator)
-	st.wantRefused(upgradedIncA, ForgetPerson{}, BadName) // an empty identity would make the archives erase everything
+	st.wantRefused(upgradedIncA, ForgetUser{}, BadName) // an empty identity would make the archives erase everything
 	st.wantRefused(upgradedIncA, Clear{Room: room.Lobby}, BadName)
 	st.wantRefused(upgradedIncA, DeleteRoom{}, BadName)
 }
@@ -241,7 +241,7 @@ func TestSelfErasureIsRateLimited(t *testing.T) {
 	st.advanceTime(selfEraseGlobalInterval)
 	again.wantRefused(ForgetSelf{}, TooSoon)
 	other.mustApply(ForgetSelf{})
-	st.mustApply(upgradedIncA, ForgetPerson{Who: "SHA256:carol"})
+	st.mustApply(upgradedIncA, ForgetUser{Who: "SHA256:carol"})
 	st.advanceTime(selfEraseUserInterval)
 	again.mustApply(ForgetSelf{})
 }
@@ -253,7 +253,7 @@ func TestDepartedGuestCanBeErasedFromArchive(t *testing.T) {
 	st.mustApply(upgradedIncA, Post{Session: s, Token: st.attach(s, guest, nick("g")).Token, Room: room.Lobby, Text: "x"})
 	st.mustApply(upgradedIncA, Detach{Session: s})
 	st.wantArchivedTexts("x")
-	st.mustApply(upgradedIncA, ForgetPerson{Who: guest})
+	st.mustApply(upgradedIncA, ForgetUser{Who: guest})
 	st.wantArchivedTexts()
 }
 
@@ -270,7 +270,7 @@ func TestErasingEvictedUserRemovesTheirConversations(t *testing.T) {
 	for i := 0; st.s.isKnownUser(zoe.who); i++ {
 		st.logIn(fmt.Sprint("user", i), ForUser)
 	}
-	st.mustApply(upgradedIncA, ForgetPerson{Who: zoe.who})
+	st.mustApply(upgradedIncA, ForgetUser{Who: zoe.who})
 	st.wantArchivedTexts(slices.Repeat([]string{"x"}, 100)...)
 	if len(findSectionsContaining(st.s, "zoe")) != 1 {
 		t.Errorf("the sections %v have traces", findSectionsContaining(st.s, "zoe"))

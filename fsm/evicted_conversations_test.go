@@ -33,7 +33,7 @@ func TestArchivedConversationRetainsReadPositions(t *testing.T) {
 	if st.s.Advances(alice, Position{Place: room.Conversation(alice, id.Identity("SHA256:other")), At: at}) {
 		t.Error("she can read a conversation that has never had a message")
 	}
-	st.mustApply(inc, ForgetPerson{Who: bob})
+	st.mustApply(inc, ForgetUser{Who: bob})
 	if slices.Contains(st.s.Rooms().Reads(alice), conversation) {
 		t.Error("she has a conversation with a person who is erased")
 	}

@@ -68,8 +68,8 @@ func treatTerminalsAsPipes(r *faultyReplica, e Entry) Outcome {
 func eraseAnotherUser(r *faultyReplica, e Entry) Outcome {
 	const unknown = id.Identity("SHA256:unknown")
 	out := r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
-		if c, ok := p.Command.(ForgetPerson); ok && c.Who == alice {
-			p.Command = ForgetPerson{Who: unknown}
+		if c, ok := p.Command.(ForgetUser); ok && c.Who == alice {
+			p.Command = ForgetUser{Who: unknown}
 		}
 		return p
 	}))

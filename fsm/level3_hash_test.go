@@ -255,7 +255,7 @@ func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 		floor.Keeps, floor.Made = oneOf(w.level2Workload, r.Keeps, id.Hour), r.Made
 	}
 	return oneOf[Command](w.level2Workload,
-		ForgetPerson{oneOf(w.level2Workload, row.Identity, row.Identity, w.randomIdentity(), w.randomKey().Own(), ""), by},
+		ForgetUser{oneOf(w.level2Workload, row.Identity, row.Identity, w.randomIdentity(), w.randomKey().Own(), ""), by},
 		ForgetSelf{row.ID, w.s.Lease().Name(row.Nick).Token},
 		DeleteRoom{oneOf(w.level2Workload, w.randomRoom(), w.randomRoom(), ""), w.oneIn(2), by}, Retain{w.randomRoom(), w.randomRetentionPeriod(), by},
 		Expire{oneOf(w.level2Workload, w.s.Retention(), w.s.Retention(), Retention{}), []Watermark{floor}},

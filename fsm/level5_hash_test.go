@@ -165,7 +165,7 @@ func (w level5Workload) randomDefaultRoomCommand(row lease.Session) Command {
 		set, set, set, SetDefaultRoom{"#alike", [2]string{"#a", "#a"}, true, by},
 		SetSetting{setting.LimitRooms, oneOf[int64](w.level2Workload, 2, 3, 50, 50), by},
 		SetPrivate{s, token, place, w.oneIn(2)}, PartSafely{s, token, place}, RoomOperator{s, token, place, row.Identity, w.oneIn(2)},
-		oneOf[Command](w.level2Workload, DeleteRoom{place, false, by}, ForgetPerson{row.Identity, by}, Retain{place, id.Hour, by}),
+		oneOf[Command](w.level2Workload, DeleteRoom{place, false, by}, ForgetUser{row.Identity, by}, Retain{place, id.Hour, by}),
 	)
 }
 

@@ -161,7 +161,7 @@ func (w level6Workload) swapLastKeys() {
 		w.logInWithKey(who, keys[1-i])
 		w.apply(DisownKey{who, keys[1-i], ""})
 	}
-	w.apply(LeaveTeam{alice, ""}, ForgetPerson{bob, ""})
+	w.apply(LeaveTeam{alice, ""}, ForgetUser{bob, ""})
 }
 
 // applyCalls lets a member, a bot and a room operator call a room under each setting that restricts calls.

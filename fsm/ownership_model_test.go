@@ -267,7 +267,7 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 		o.joinTeam(c)
 	case LeaveTeam:
 		o.leaveTeam(c.Who)
-	case ForgetPerson:
+	case ForgetUser:
 		o.erase(c.Who)
 	case ForgetSelf:
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token {

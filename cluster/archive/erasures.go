@@ -185,7 +185,7 @@ func (f *file) purgeStep() (bool, error) {
 func (c *writeTx) purgeRows(e archival.Erasure, after id.Event, budget int) (id.Event, int) {
 	q := archival.Query{Everywhere: e.Place == "", Spans: []archival.Span{{Place: e.Place}}, Forward: true}
 	w := &rowWalker{readTx: &c.readTx, q: &q, after: after.Max(e.After), through: e.Through, budget: budget}
-	if e.OfPerson() {
+	if e.OfUser() {
 		w.after, w.through = after, e.Version.Max(e.Through)
 		w.clauses = []clause{{tokens: []token{nameToken(tokenKindUser, e.Who)}}}
 	} else if e.Who != "" {

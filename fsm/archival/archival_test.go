@@ -57,7 +57,7 @@ func TestWiderErasureCoversNarrowerOne(t *testing.T) {
 		erasure := func() Erasure {
 			e := Erasure{Place: rapid.SampledFrom(append(places, "")).Draw(t, "place"), Who: rapid.SampledFrom([]id.Identity{"", "a"}).Draw(t, "who")}
 			e.Through = event(1)
-			if !e.OfPerson() {
+			if !e.OfUser() {
 				e.After, e.Version = event(0), event(e.Through.Index)
 			} else {
 				e.Version = e.Through

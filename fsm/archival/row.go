@@ -64,8 +64,8 @@ func (e Erasure) endsGuestConversation() bool {
 	return isDirect && (one.Guest() || other.Guest()) && e.Through == e.Version
 }
 
-// OfPerson reports whether the erasure removes a user's data from all places.
-func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
+// OfUser reports whether the erasure removes a user's data from all places.
+func (e Erasure) OfUser() bool { return e.Place == "" && e.Who != "" }
 
 // OfRecovery reports whether the erasure results from a cluster recovery. Such an erasure removes the messages that
 // are newer than the recovered state.
@@ -76,7 +76,7 @@ func (e Erasure) Covers(r *Row) bool {
 	if !r.ID.After(e.After) || r.ID.After(e.Through) || (e.Place != "" && e.Place != r.Place) {
 		return false
 	}
-	return e.Who == "" || e.Who == r.From || (e.OfPerson() && IsPartner(e.Who, r.Place))
+	return e.Who == "" || e.Who == r.From || (e.OfUser() && IsPartner(e.Who, r.Place))
 }
 
 // Apply applies the erasure to r and reports whether the row survives. If the erasure is of a user, Apply also edits
@@ -86,7 +86,7 @@ func (e Erasure) Apply(r *Row) (stays bool) {
 	if e.Covers(r) {
 		return false
 	}
-	if e.OfPerson() && e.Version.After(r.Version) {
+	if e.OfUser() && e.Version.After(r.Version) {
 		r.Message, _ = r.Without(e.Who)
 	}
 	return true

@@ -31,21 +31,21 @@ type Login struct {
 	Address string
 }
 
-// Person holds the logins of a user, oldest first. The slice is copy-on-write.
-type Person struct {
+// UserLogins holds the logins of a user, oldest first. The slice is copy-on-write.
+type UserLogins struct {
 	Who    id.Identity
 	Noted  id.Index // log index of the last login
 	Logins []Login
 }
 
 // Key returns the identity.
-func (p Person) Key() id.Identity { return p.Who }
+func (p UserLogins) Key() id.Identity { return p.Who }
 
-func (p Person) cost() int { return 150 + 50*len(p.Logins) }
+func (p UserLogins) cost() int { return 150 + 50*len(p.Logins) }
 
 // Address returns the address of the given session, or the user's most recent address if the session is not recorded.
 // It returns "" if no address is known.
-func (p Person) Address(session id.Session) string {
+func (p UserLogins) Address(session id.Session) string {
 	for _, l := range p.Logins {
 		if l.Session == session {
 			return l.Address
@@ -58,7 +58,7 @@ func (p Person) Address(session id.Session) string {
 }
 
 // Addresses returns the user's distinct addresses, in byte order.
-func (p Person) Addresses() []string {
+func (p UserLogins) Addresses() []string {
 	var all []string
 	for _, l := range p.Logins {
 		all = append(all, l.Address)
@@ -68,7 +68,7 @@ func (p Person) Addresses() []string {
 }
 
 // Serialize implements wire.Serializable.
-func (p *Person) Serialize(x *wire.Coder) {
+func (p *UserLogins) Serialize(x *wire.Coder) {
 	wire.String(x, &p.Who, maxIdentity)
 	wire.Uint(x, &p.Noted)
 	wire.List(x, &p.Logins, maxLogins, func(x *wire.Coder, l *Login) {
@@ -84,26 +84,26 @@ type Table struct {
 }
 
 type (
-	userMap  table.Map[id.Identity, Person]
+	userMap  table.Map[id.Identity, UserLogins]
 	ageQueue table.Ordered[id.Identity, id.Index]
 )
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		users:  table.NewTextMap[id.Identity, Person](Person.cost),
+		users:  table.NewTextMap[id.Identity, UserLogins](UserLogins.cost),
 		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity])),
 	}
 }
 
 // Of returns the recorded logins of an identity.
-func (t *Table) Of(who id.Identity) Person {
+func (t *Table) Of(who id.Identity) UserLogins {
 	p, _ := t.users.Get(who)
 	return p
 }
 
 // In returns the users in one shard (see lease.Groups), in no particular order.
-func (t *Table) In(group int) (all []Person) {
+func (t *Table) In(group int) (all []UserLogins) {
 	for p := range t.users.Shard(group) {
 		all = append(all, p)
 	}
@@ -112,7 +112,7 @@ func (t *Table) In(group int) (all []Person) {
 
 // Note records a login. It retains the identity's earlier logins only if their sessions are still open.
 func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Session) bool) {
-	p := Person{Who: who, Noted: tn.Index}
+	p := UserLogins{Who: who, Noted: tn.Index}
 	for _, old := range t.Of(who).Logins {
 		if old.Session != l.Session && isOpen(old.Session) && len(p.Logins) < maxLogins-1 {
 			p.Logins = append(p.Logins, old)
@@ -128,7 +128,7 @@ func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Ses
 	}
 }
 
-func (t *Table) updateAgeIndex(p Person) { t.oldest.Set(p.Who, p.Noted) }
+func (t *Table) updateAgeIndex(p UserLogins) { t.oldest.Set(p.Who, p.Noted) }
 
 // Forget removes the recorded login addresses of an identity.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {

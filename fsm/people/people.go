@@ -54,8 +54,8 @@ type RemovalNotice struct {
 	Deleted bool // an operator deleted the room; requires feature level 3
 }
 
-// Person is the record of a known user.
-type Person struct {
+// User is the record of a known user.
+type User struct {
 	ID         id.Identity
 	Nick       string // the most recent nickname, in display form
 	Seen       id.Time
@@ -65,9 +65,9 @@ type Person struct {
 }
 
 // Key returns the identity.
-func (p Person) Key() id.Identity { return p.ID }
+func (p User) Key() id.Identity { return p.ID }
 
-func (p Person) cost() int {
+func (p User) cost() int {
 	n := 340 + len(p.Nick)
 	for _, l := range p.KeyedPosts {
 		n += 40 + len(l.ID)
@@ -79,7 +79,7 @@ func (p Person) cost() int {
 }
 
 // Serialize implements wire.Serializable.
-func (p *Person) Serialize(x *wire.Coder) {
+func (p *User) Serialize(x *wire.Coder) {
 	wire.String(x, &p.ID, maxName)
 	wire.String(x, &p.Nick, maxName)
 	wire.Int(x, &p.Seen)
@@ -107,21 +107,21 @@ type Table struct {
 }
 
 type (
-	userMap       table.Map[id.Identity, Person]
+	userMap       table.Map[id.Identity, User]
 	evictionQueue table.Ordered[id.Identity, id.Time]
 )
 
 // New returns an empty table. hasName must report whether an identity owns a nickname.
 func New(hasName func(id.Identity) bool) *Table {
 	return &Table{
-		rows:      table.NewTextMap[id.Identity, Person](Person.cost),
+		rows:      table.NewTextMap[id.Identity, User](User.cost),
 		evictable: new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
 		hasName:   hasName,
 	}
 }
 
 // Get returns a user's record.
-func (t *Table) Get(who id.Identity) (Person, bool) { return t.rows.Get(who) }
+func (t *Table) Get(who id.Identity) (User, bool) { return t.rows.Get(who) }
 
 // Bytes returns the approximate memory use of the table.
 func (t *Table) Bytes() int { return t.rows.Bytes() }
@@ -130,7 +130,7 @@ func (t *Table) Bytes() int { return t.rows.Bytes() }
 func (t *Table) Len() int { return t.rows.Len() }
 
 // In returns the users in one shard (see lease.Groups), in no particular order.
-func (t *Table) In(group int) iter.Seq[Person] { return t.rows.Shard(group) }
+func (t *Table) In(group int) iter.Seq[User] { return t.rows.Shard(group) }
 
 // See records that an identity is online under the given nickname.
 func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
@@ -180,7 +180,7 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n RemovalNotice) {
 // Unsign clears the issuer and the reason from all notices that the given identities caused.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	issuedByAny := func(n RemovalNotice) bool { return slices.Contains(all, n.By) }
-	for _, p := range t.rows.Where(func(p Person) bool { return slices.ContainsFunc(p.News, issuedByAny) }) {
+	for _, p := range t.rows.Where(func(p User) bool { return slices.ContainsFunc(p.News, issuedByAny) }) {
 		p.News = slices.Clone(p.News)
 		for i := range p.News {
 			if n := &p.News[i]; issuedByAny(*n) {
@@ -234,7 +234,7 @@ func (t *Table) NamesChanged(who id.Identity) {
 }
 
 // updateEvictionQueue adds p to the eviction queue if the user owns no nickname, and removes p otherwise.
-func (t *Table) updateEvictionQueue(p Person) {
+func (t *Table) updateEvictionQueue(p User) {
 	if t.hasName(p.ID) {
 		t.evictable.Delete(p.ID)
 	} else {
@@ -245,7 +245,7 @@ func (t *Table) updateEvictionQueue(p Person) {
 // Guests returns the known guests, in byte order.
 func (t *Table) Guests() []id.Identity {
 	var all []id.Identity
-	for _, p := range t.rows.Where(func(p Person) bool { return p.ID.Guest() }) {
+	for _, p := range t.rows.Where(func(p User) bool { return p.ID.Guest() }) {
 		all = append(all, p.ID)
 	}
 	return all
@@ -258,7 +258,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	tn.Journal.Delete(table.People, string(who))
 }
 
-func (t *Table) put(tn *turn.Turn, p Person) {
+func (t *Table) put(tn *turn.Turn, p User) {
 	t.rows.Put(p)
 	t.updateEvictionQueue(p)
 	p.Serialize(tn.Journal.Put(table.People))
@@ -273,7 +273,7 @@ func (t *Table) Parts() []table.Part {
 // Check returns an error for the first violated invariant, or nil.
 func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t.checkUsers) }
 
-func (t *Table) checkUsers(users iter.Seq[Person]) error {
+func (t *Table) checkUsers(users iter.Seq[User]) error {
 	for p := range users {
 		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.News) > News {
 			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.News))

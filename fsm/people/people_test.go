@@ -84,8 +84,8 @@ func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 			if err := tab.Check(); err != nil {
 				rt.Fatal(err)
 			}
-			gone := slices.DeleteFunc(tab.rows.Sorted(), func(p Person) bool { return named[p.ID] })
-			slices.SortStableFunc(gone, func(a, b Person) int { return cmp.Compare(a.Seen, b.Seen) })
+			gone := slices.DeleteFunc(tab.rows.Sorted(), func(p User) bool { return named[p.ID] })
+			slices.SortStableFunc(gone, func(a, b User) int { return cmp.Compare(a.Seen, b.Seen) })
 			if got, ok := tab.LongestGone(); ok != (len(gone) > 0) || ok && got != gone[0].ID {
 				rt.Fatalf("gone longest is %s, %v, want the first of %v", got, ok, gone)
 			}

@@ -217,7 +217,7 @@ func overdueRenewalAge(st *fsm.State, inc lease.Incarnation, slack id.Duration) 
 // whoisInfo holds the data that /whois shows for a nickname.
 type whoisInfo struct {
 	lease.Status
-	person      record.Person // the facts that programs get too
+	user        record.Person // the facts that programs get too
 	now         id.Time
 	holdPeriods lease.Keep
 	present     bool
@@ -266,7 +266,7 @@ func Describe(c Call, owned lease.Status) string {
 // loadFromState fills in n from the state.
 func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	asker := c.Who
-	n.person = record.OfPerson(st, n.Status, asker)
+	n.user = record.OfPerson(st, n.Status, asker)
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
@@ -295,7 +295,7 @@ func (n *whoisInfo) format(c Call) string {
 			rows = append(rows, wrapItems(c.Width, whoisIndent, label, render.Words(text), " "))
 		}
 	}
-	if n.person.Bot {
+	if n.user.Bot {
 		words(c.Lang.Text("  bot     "), n.botText(c))
 	}
 	if !n.muted {
@@ -308,8 +308,8 @@ func (n *whoisInfo) format(c Call) string {
 	if len(n.sessions) > 0 {
 		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  here    "), n.sessionTexts(c), c.Lang.Text("; ")))
 	}
-	if len(n.person.Rooms) > 0 {
-		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.person.Rooms), c.listSeparator()))
+	if len(n.user.Rooms) > 0 {
+		rows = append(rows, wrapItems(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.TruncateList(c.Lang, maxWhoisRooms, n.user.Rooms), c.listSeparator()))
 	}
 	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), wrapItems(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
 	expiry := n.leaseText(c)
@@ -337,7 +337,7 @@ func (n *whoisInfo) botText(c Call) string {
 // presenceText describes whether the owner is connected, away or offline.
 func (n *whoisInfo) presenceText(c Call) string {
 	switch {
-	case n.person.NoAccess:
+	case n.user.NoAccess:
 		return c.Lang.Text("has no access to this server")
 	case !n.present && n.leftAt == 0:
 		return c.Lang.Text("not connected")
@@ -370,8 +370,8 @@ func (n *whoisInfo) sessionTexts(c Call) (all []string) {
 // addLocalTime appends the owner's local time to text if their time zone is set. The time goes on the last line if it
 // fits, and otherwise on a new line.
 func (n *whoisInfo) addLocalTime(c Call, text string) string {
-	z, err := when.ZoneLocation(n.person.Zone)
-	if n.person.Zone == "" || err != nil {
+	z, err := when.ZoneLocation(n.user.Zone)
+	if n.user.Zone == "" || err != nil {
 		return text
 	}
 	local := c.Lang.Text("local time %s", fsmtime.ToTime(n.clock).In(z).Format("15:04"))
@@ -388,9 +388,9 @@ func (n *whoisInfo) keyText(c Call) []string {
 		return render.Words(c.Lang.Text("none: a guest"))
 	}
 	if n.keyCount > 1 {
-		return []string{string(n.person.Key), c.Lang.Text("one of %s", texts.FormatCount(n.keyCount))}
+		return []string{string(n.user.Key), c.Lang.Text("one of %s", texts.FormatCount(n.keyCount))}
 	}
-	return []string{string(n.person.Key)}
+	return []string{string(n.user.Key)}
 }
 
 // leaseText describes when the nickname expires.

@@ -94,7 +94,7 @@ func TestErasedUserStaysErasedAfterRestoringOlderArchive(t *testing.T) {
 		seat, _ := mustClaimNick(a.t, n, mallory, "mallory")
 		<-postAsync(seat, "a secret")
 		older := n.Backup().archive
-		a.must(n.Do(fsm.ForgetPerson{Who: mallory}))
+		a.must(n.Do(fsm.ForgetUser{Who: mallory}))
 		a.restoreWithUnfillableGap(older)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
 		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {

@@ -507,7 +507,7 @@ func TestSeatOfErasedUserIsNotReattached(t *testing.T) {
 			if cutOff {
 				n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 			}
-			n.Apply(other, fsm.ForgetPerson{Who: alice})
+			n.Apply(other, fsm.ForgetUser{Who: alice})
 			n.startNextIncarnation(t)
 			n.drainStream()
 			h := s.Holds()

@@ -38,7 +38,7 @@ func (c *call) auditCommand() *cobra.Command {
 		if f.last < 0 {
 			return cli.UsageErrorf(cmd, "--last cannot be negative.")
 		}
-		if _, file := FileIn(Person, f.by); file {
+		if _, file := FileIn(User, f.by); file {
 			return cli.UsageErrorf(cmd, "--by takes a nickname or a key, not a file.")
 		}
 		f.by = strings.TrimSpace(f.by)

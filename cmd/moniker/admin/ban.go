@@ -84,9 +84,9 @@ func (c *call) muteCommand() *cobra.Command {
 
 func (c *call) banCommandGroup(spec banCommandSpec) *cobra.Command {
 	return cli.Group(spec.name, spec.short,
-		withOperand(Person, c.banAddCommand(spec)),
+		withOperand(User, c.banAddCommand(spec)),
 		queryCommand("list", spec.list, func(cmd *cobra.Command, _ []string) error { return c.runBanList(cmd, spec) }),
-		withOperand(Person, cli.Command("remove WHO", spec.remove, func(cmd *cobra.Command, args []string) error { return c.runBanRemove(cmd, spec, args[0]) })))
+		withOperand(User, cli.Command("remove WHO", spec.remove, func(cmd *cobra.Command, args []string) error { return c.runBanRemove(cmd, spec, args[0]) })))
 }
 
 // banOptions are the options that only `ban add` has.

@@ -24,7 +24,7 @@ func (c *call) botCommand() *cobra.Command {
 	remove := cli.Command("remove NAME", "remove a bot's mark and the commands that it offers", func(cmd *cobra.Command, args []string) error {
 		return c.markBot(cmd, args[0], false)
 	})
-	group := cli.Group("bot", "list bots, and mark users as bots", queryCommand("list", "list the bots", c.runBotList), withOperand(Person, add), withOperand(Person, remove))
+	group := cli.Group("bot", "list bots, and mark users as bots", queryCommand("list", "list the bots", c.runBotList), withOperand(User, add), withOperand(User, remove))
 	group.Long = "List bots, and mark users as bots. A bot has a mark after its nickname. It can\n" +
 		"set the mark itself, but cannot remove a mark that an operator has set." + userArgHelp + userKeyHelp
 	return group

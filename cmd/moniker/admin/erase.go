@@ -46,7 +46,7 @@ func (c *call) messageCommand() *cobra.Command {
 		"messages and closed rooms stay as they are: see `person forget` and\n" +
 		"`room delete --closed`." + userKeyHelp
 	cmd.Flags().StringVar(&onlyRoom, "room", "", "delete only in this room")
-	return cli.Group("message", "delete a user's messages", withOperand(Person, cmd))
+	return cli.Group("message", "delete a user's messages", withOperand(User, cmd))
 }
 
 func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error {
@@ -204,7 +204,7 @@ func (c *call) personForgetCommand() *cobra.Command {
 		"undone. It asks first, or needs --yes.\n\n" +
 		"WHO is a nickname, a key (SHA256:...), or the identity of a guest (guest:...). A\n" +
 		"nickname that is not in use means its last owner, but not with --yes." + userKeyHelp
-	return withOperand(Person, c.withYesFlag(cmd))
+	return withOperand(User, c.withYesFlag(cmd))
 }
 
 func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
@@ -275,7 +275,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	if err := c.confirmIrreversible(ctx, warning, found.shortName()); err != nil {
 		return err
 	}
-	if err := c.propose(ctx, fsm.ForgetPerson{Who: out.Identity, By: c.Who}, found.shortName()); err != nil {
+	if err := c.propose(ctx, fsm.ForgetUser{Who: out.Identity, By: c.Who}, found.shortName()); err != nil {
 		return err
 	}
 	return c.showErasureResult(&out, &out.erasedMessagesJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.formatCount()))

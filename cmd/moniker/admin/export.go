@@ -38,7 +38,7 @@ func (c *call) personExportCommand() *cobra.Command {
 		"including direct messages, oldest first. What others wrote is left out. WHO is a\n" +
 		"nickname or a key (SHA256:...). A nickname that is not in use means its last\n" +
 		"owner." + exportHelp + userKeyHelp
-	return withOperand(Person, cmd)
+	return withOperand(User, cmd)
 }
 
 // exportCommand builds an export subcommand with the --since and --until flags.
@@ -95,7 +95,7 @@ func (c *call) runPersonExport(cmd *cobra.Command, arg string, x export.Export) 
 	if err != nil {
 		return err
 	}
-	result, err := x.Person(cmd.Context(), id.Identity(found.subject))
+	result, err := x.User(cmd.Context(), id.Identity(found.subject))
 	if err == nil && c.isExportSubjectUnknown(cmd.Context(), result, archival.Query{Everywhere: true}.From(id.Identity(found.subject))) {
 		return cli.Failf(nickListHint, "no user and no message of %s is stored.", found.fullName())
 	}

@@ -49,7 +49,7 @@ func (c *call) keyCommand() *cobra.Command {
 	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a user who has another one", c.runKeyRemove))
 	remove.Long = "Remove a key from a user. Its sessions end, and it cannot log in any more,\n" +
 		"even with a certificate, unless `key add` brings it back." + userArgHelp + "\n" + keyFormatsHelp
-	return cli.Group("key", "list, add and remove a user's keys", withOperand(Person, queryCommand("list NAME", "list the keys of a user", c.runKeyList)), add, remove)
+	return cli.Group("key", "list, add and remove a user's keys", withOperand(User, queryCommand("list NAME", "list the keys of a user", c.runKeyList)), add, remove)
 }
 
 // parseUserArg parses an argument that identifies a user by nickname or key.

@@ -18,10 +18,10 @@ type Operand string
 
 // The kinds of operands.
 const (
-	Keys   Operand = "keys"   // keys or key files; defaults to standard input
-	Person Operand = "person" // a nickname, a key, or the path of a file with one key
-	Team   Operand = "team"   // a file of nicknames and keys; defaults to standard input
-	Text   Operand = "text"   // free-form text; defaults to standard input
+	Keys Operand = "keys"   // keys or key files; defaults to standard input
+	User Operand = "person" // a nickname, a key, or the path of a file with one key
+	Team Operand = "team"   // a file of nicknames and keys; defaults to standard input
+	Text Operand = "text"   // free-form text; defaults to standard input
 )
 
 const annotationOperand = "operand" // annotation key whose value is the command's Operand
@@ -36,9 +36,9 @@ func withOperand(kind Operand, cmd *cobra.Command) *cobra.Command {
 	exact, before := cmd.Args, len(strings.Fields(cmd.Use))-2
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case kind == Person && len(args) > 1 && !pubkey.Resembles(args[0]) && pubkey.Resembles(strings.Join(args, " ")):
+		case kind == User && len(args) > 1 && !pubkey.Resembles(args[0]) && pubkey.Resembles(strings.Join(args, " ")):
 			return &cli.Error{Exit: cli.Usage, What: "this command takes one nickname or key, as one argument.", Do: "To give the line of a .pub file: " + cmd.CommandPath() + " - < FILE"}
-		case kind == Person || len(args) < before:
+		case kind == User || len(args) < before:
 			return exact(cmd, args)
 		}
 		return nil

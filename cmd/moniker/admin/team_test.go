@@ -461,7 +461,7 @@ func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
 	team := []string{"ann laptop", "ben phone", "ben tablet"}
 	f.syncTeam("", team...)
 	expectOutputContains(t, f.runArgs("mute", "add", string(ben)), 0) // the keys of a muted user outlast the erasure
-	f.mustApply(inc3, fsm.ForgetPerson{Who: ben})
+	f.mustApply(inc3, fsm.ForgetUser{Who: ben})
 	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "was erased")
 }
 

@@ -248,7 +248,7 @@ func TestMentionErasedDuringSearchIsNotListed(t *testing.T) {
 		s.Cluster.BeforeSelect = func() {
 			pages++
 			if pages == 450 {
-				s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")})
+				s.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("carol")})
 			}
 		}
 		v := s.Open(s.Interface, s.MustDial(), "ops")

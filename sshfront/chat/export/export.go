@@ -92,9 +92,9 @@ func Authors(s *fsm.State, who id.Identity) []id.Identity {
 	return all
 }
 
-// Person writes one line with the data that the state holds about a user, followed by the user's messages in all
+// User writes one line with the data that the state holds about a user, followed by the user's messages in all
 // places.
-func (x Export) Person(ctx context.Context, who id.Identity) (Result, error) {
+func (x Export) User(ctx context.Context, who id.Identity) (Result, error) {
 	return x.writeUser(ctx, who, Authors)
 }
 

@@ -69,7 +69,7 @@ func TestMessageAndRightsAreCheckedBeforeEachPush(t *testing.T) {
 		"read":     func(f *fixture, at id.Event) { f.markRead("#ops", at) },
 		"deleted":  func(f *fixture, at id.Event) { f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at}) },
 		"edited":   func(f *fixture, at id.Event) { f.ApplyAsUser("bob", fsm.Amend{Place: "#ops", Of: at, Text: "done"}) },
-		"erased":   func(f *fixture, _ id.Event) { f.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("bob")}) },
+		"erased":   func(f *fixture, _ id.Event) { f.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("bob")}) },
 		"kicked":   func(f *fixture, _ id.Event) { f.ApplyAsUser("bob", fsm.RoomKick{Room: "#ops", Who: alice}) },
 		"banned":   func(f *fixture, _ id.Event) { f.ApplyAdmin(fsm.Ban{What: ban.Out, Subject: string(alice)}) },
 		"unlisted": func(f *fixture, _ id.Event) { f.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 1)) },

@@ -546,7 +546,7 @@ func (s *rollScenario) toggleBot(u *modelUser) {
 // erase erases a user. The team then gets a new user with the same key and nickname.
 func (s *rollScenario) erase(u *modelUser) {
 	s.logOut(u)
-	if !s.applyAdmin(fsm.ForgetPerson{Who: u.identity()}) {
+	if !s.applyAdmin(fsm.ForgetUser{Who: u.identity()}) {
 		return
 	}
 	s.undo("an erasure", func(d *deed) bool { return d.who == u })

@@ -85,7 +85,7 @@ func checkStartingNodeShowsNoStaleData(s *fronttest.Fixture) {
 	s.Post("carol", "ops", "alice: classified")
 	s.Starting.Store(true)
 	s.Cluster.FallBehind()
-	s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")})
+	s.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("carol")})
 	s.Cluster.PauseCommits()
 	v := s.TryOpen("ops")
 	s.Wait(15 * time.Second)

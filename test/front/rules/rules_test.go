@@ -347,7 +347,7 @@ var (
 	}
 	keyMoved = restriction{logged: "the key belongs to another user", reason: "key belongs to another user",
 		apply: adminAction(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
-	erased    = restriction{logged: "erased", reason: "You were erased", apply: adminAction(fsm.ForgetPerson{Who: testkey.ID("alice")})}
+	erased    = restriction{logged: "erased", reason: "You were erased", apply: adminAction(fsm.ForgetUser{Who: testkey.ID("alice")})}
 	nameFreed = restriction{logged: "ended by an operator", reason: "An operator has freed alice", apply: adminAction(fsm.FreeName{Key: fake.Name("alice").Key})}
 	kicked    = restriction{logged: "ended by an operator", reason: "An operator has ended this session", apply: func(s *fronttest.Fixture) {
 		for _, l := range s.Sessions() {
@@ -648,7 +648,7 @@ func postAndRemoveSecrets(s *fronttest.Fixture) {
 	s.ApplyAdmin(fsm.Join{Room: "#ops", Skeletons: fake.Name("ops").Skeletons}.By(daves, token),
 		s.AddMentionIfNeeded(fsm.Post{Room: "#ops", Text: "classified and forgotten"}.By(daves, token)),
 		fsm.React{Place: "#ops", Of: edited, Text: "classified", On: true}.By(daves, token))
-	s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("dave")})
+	s.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("dave")})
 }
 
 // openAndReadHistory opens a client, and then reads and searches the history of a place.

@@ -267,7 +267,7 @@ func (r *placeSim) doStep(s placeStep) {
 	case "operator: delete the room":
 		r.texts.recordRemoval(r.w.Apply(r.w.N2.Inc, fsm.DeleteRoom{Room: placeRoom}), func(m placeMessage) bool { return m.place == placeRoom })
 	case "operator: forget bob":
-		r.texts.recordRemoval(r.w.MustApply(r.w.N2.Inc, fsm.ForgetPerson{Who: testkey.ID("bob")}), func(placeMessage) bool { return true })
+		r.texts.recordRemoval(r.w.MustApply(r.w.N2.Inc, fsm.ForgetUser{Who: testkey.ID("bob")}), func(placeMessage) bool { return true })
 		synctest.Wait()
 		r.bobSession = r.attach("bob")
 	case "expire":

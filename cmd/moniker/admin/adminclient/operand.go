@@ -24,7 +24,7 @@ func readOperand(ctx context.Context, args []string, s cmdio.Streams) ([]string,
 	if s.In == nil {
 		s.In = strings.NewReader("")
 	}
-	if len(words) == 0 && kind != "" && kind != admin.Person && !cmdio.IsTerminal(s.In) {
+	if len(words) == 0 && kind != "" && kind != admin.User && !cmdio.IsTerminal(s.In) {
 		words = []string{"-"}
 	}
 	if !slices.Equal(words, []string{"-"}) && !isFileOperand(kind, words) {
@@ -58,7 +58,7 @@ func readOperand(ctx context.Context, args []string, s cmdio.Streams) ([]string,
 
 // isFileOperand reports whether the words of an operand should be interpreted as file names.
 func isFileOperand(kind admin.Operand, words []string) bool {
-	if (kind == admin.Person && len(words) > 1) || pubkey.Resembles(strings.Join(words, " ")) {
+	if (kind == admin.User && len(words) > 1) || pubkey.Resembles(strings.Join(words, " ")) {
 		return false
 	}
 	return slices.ContainsFunc(words, func(word string) bool {

@@ -72,7 +72,7 @@ func (c testCluster) step(line string) bool {
 	case "ban":
 		command = fsm.Ban{What: ban.Out, Subject: string(who)}
 	case "forget":
-		command = fsm.ForgetPerson{Who: who}
+		command = fsm.ForgetUser{Who: who}
 	default:
 		command = fsm.SetSetting{Name: setting.Name(words[0]), Value: int64(last[0] - '0')}
 	}

@@ -52,7 +52,7 @@ func TestFirstLoginJoinsDefaultRoomOnEveryInterface(t *testing.T) {
 		t.Run(w.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := fronttest.NewFixture(t, w)
-				f.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("alice")}, defaultRoomCommand("#ops"), defaultRoomCommand("#spare"))
+				f.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("alice")}, defaultRoomCommand("#ops"), defaultRoomCommand("#spare"))
 				f.EarlyEvent = f.Post("bob", "ops", "a bot resumes after the erasure")
 				f.PrepareClient(w, "ops").Do(fronttest.CanPost, "hello")
 				f.AssertEqual("posts", f.TextsPostedByAlice("ops"), []string{"hello"})

@@ -84,7 +84,7 @@ func TestLaggingSubscriberGetsNoTextFromErasedUserOrRoom(t *testing.T) {
 		s.Cluster.FallBehind()
 		s.ApplyAsUser("bob", fsm.Post{Room: room.Lobby, Text: "classified"})
 		s.ApplyAsUser("carol", fsm.Post{To: fake.Name("alice").Key, Text: "classified"})
-		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")}, fsm.DeleteRoom{Room: room.Lobby})
+		s.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("carol")}, fsm.DeleteRoom{Room: room.Lobby})
 		s.Cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		s.WaitIdle()
 		v.AssertShown(`"event":"forgotten"`, `"event":"room deleted"`, `"why":"erased"`)
@@ -104,8 +104,8 @@ func TestReconnectDoesNotRecreateErasedUser(t *testing.T) {
 		alice.MakeNodeUnreachable("n2")
 		alice.MakeNodeUnreachable("n1")
 		alice.WaitForText("reconnecting: ")
-		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("alice")})
-		w.MustApply(w.N1.Inc, fsm.ForgetPerson{Who: testkey.ID("echo")})
+		w.MustApply(w.N1.Inc, fsm.ForgetUser{Who: testkey.ID("alice")})
+		w.MustApply(w.N1.Inc, fsm.ForgetUser{Who: testkey.ID("echo")})
 		again := n2.OpenBotSubsystem("echo", "echo")
 		again.Send(`{"do":"hello","version":1,"after":"` + seen + `"}`)
 		if first, second := b.WaitForEvent("bye"), again.Next(); first.Error != "erased" || second.Error != "erased" {
@@ -166,14 +166,14 @@ func TestDeletingSearchResultReportsUnreadableArchive(t *testing.T) {
 func TestTailCommandInFollowModeReportsErasureOfUser(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		v := s.Open(fronttest.InterfaceByName("tail -f --after"), s.MustDial(), "ops")
-		s.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")})
+		s.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("carol")})
 		s.WaitIdle()
 		v.AssertShown(`"event":"forgotten"`)
 	})
 }
 
 func TestErasedMessagesAreRemovedFromUnreadCount(t *testing.T) {
-	forget := func(p *fronttest.SelectionFixture) { p.ApplyAdmin(fsm.ForgetPerson{Who: testkey.ID("carol")}) }
+	forget := func(p *fronttest.SelectionFixture) { p.ApplyAdmin(fsm.ForgetUser{Who: testkey.ID("carol")}) }
 	ignore := func(p *fronttest.SelectionFixture) { p.PressKeys("/ignore carol\n") }
 	for name, c := range map[string]struct {
 		newer int

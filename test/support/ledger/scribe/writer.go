@@ -147,7 +147,7 @@ func (w *Writer) erase(op *ledger.Op) {
 		w.propose(op, fsm.Clear{Room: op.Place, Who: w.who})
 	case ledger.Forget:
 		op.Who = string(w.who)
-		w.propose(op, fsm.ForgetPerson{Who: w.who})
+		w.propose(op, fsm.ForgetUser{Who: w.who})
 		w.Leave()
 	case ledger.DeleteRoom: // only room 1 is deleted, so that room 0 accumulates old messages
 		op.Place = w.room(1)
