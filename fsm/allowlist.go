@@ -151,7 +151,7 @@ func (c Allow) run(t *tx) Answer {
 
 // addNewKeyToAllowlist adds a user's new key to the allowlist if another of their keys is listed. It ignores the
 // limit.allowed setting, because a full allowlist must not prevent the user from replacing a lost key. Entries over
-// that limit count towards PeopleBytes.
+// that limit count towards UserBytes.
 func (t *tx) addNewKeyToAllowlist(who id.Identity, key id.Fingerprint, by id.Identity) {
 	if t.hasPerKeyAllowlist() && !t.isAllowlisted(key) && len(t.ListedKeysOf(who)) > 0 {
 		t.bans.AllowKey(t.Turn, ban.Allowance{Who: key.Own(), By: by}, who)

@@ -144,7 +144,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 			t.streams.Close(t.Turn, e.Session.Incarnation)
 		case turn.Detached:
 			if e.Cause != turn.ForCommand && !e.Command {
-				t.people.Left(t.Turn, e.Identity)
+				t.users.Left(t.Turn, e.Identity)
 				t.rooms.KeepHeres(t.Turn, e.Identity, e.Began)
 			}
 			t.presence.ClearIdle(t.Turn, e.Session)
@@ -158,7 +158,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 			t.ownerLog.Forget(t.Turn, e.Identity)
 		}
 		if e.OfOwnership() {
-			t.people.NamesChanged(e.Identity)
+			t.users.NamesChanged(e.Identity)
 			m, _ := t.members.Member(e.Node)
 			t.ownerLog.Add(t.Turn, e.Key, ownerlog.Entry{
 				ID: e.ID, Kind: e.Kind, Cause: e.Cause, At: e.At, Wall: e.Wall, Token: e.Token,

@@ -76,14 +76,14 @@ func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Cause, by r
 func (t *tx) queueOfflineNotice(who id.Identity, p people.RemovalNotice) {
 	p.Wall = t.Wall
 	if !t.lease.Present(who) && !t.isUserDataFull() {
-		t.people.AddNotice(t.Turn, who, p)
+		t.users.AddNotice(t.Turn, who, p)
 	}
 }
 
 // RemovalNotices returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
 // notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
 func (s *State) RemovalNotices(who id.Identity) []people.RemovalNotice {
-	p, _ := s.people.Get(who)
+	p, _ := s.users.Get(who)
 	return slices.DeleteFunc(slices.Clone(p.News), func(n people.RemovalNotice) bool {
 		r, exists := s.rooms.Room(n.Place)
 		return exists && r.Wall > n.Wall
@@ -130,7 +130,7 @@ func (c RoomBan) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	if _, known := t.people.Get(c.Who); !known {
+	if _, known := t.users.Get(c.Who); !known {
 		return refuse(NoSuchName)
 	}
 	b := ban.Ban{
@@ -266,7 +266,7 @@ func (c Ban) run(t *tx) Answer {
 // resolveBanSubject resolves any key of a user to the identity to ban, or returns a refusal. A guest can be muted but
 // not banned, because each guest connection has a new identity.
 func (t *tx) resolveBanSubject(who id.Identity, what ban.Kind) (id.Identity, Answer, bool) {
-	_, known := t.people.Get(who)
+	_, known := t.users.Get(who)
 	switch {
 	case who.Guest() && what == ban.Out:
 		return "", refuse(NoKey), false

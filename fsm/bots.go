@@ -96,7 +96,7 @@ func (c MarkBot) run(t *tx) Answer {
 		return a
 	}
 	existing, isBot := t.bots.Get(who)
-	_, known := t.people.Get(who)
+	_, known := t.users.Get(who)
 	switch {
 	case !c.Bot && !isBot:
 		return refuse(NotThere)

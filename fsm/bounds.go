@@ -13,7 +13,7 @@ import (
 // TestTablesFitInMemory adds up their maximum sizes. A new table must be assigned to a group and added to that test:
 //
 //   - The history. limit.all.history.bytes bounds it, and the oldest messages are dropped.
-//   - User data, which consists of the tables that PeopleBytes lists. limit.all.people.bytes bounds their total size,
+//   - User data, which consists of the tables that UserBytes lists. limit.all.people.bytes bounds their total size,
 //     because their individual limits allow many gigabytes. Ticks evict the users who have been offline longest. If
 //     that is not enough, new users and additions by existing users are refused. A command that adds rows must check
 //     isUserDataFull.
@@ -72,9 +72,9 @@ func (s *State) ownerLogLimits() boundedlog.Limits {
 // users would never remove its record.
 func (s *State) learnedHostKeysLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
 
-// PeopleBytes returns the approximate memory size of all user data.
-func (s *State) PeopleBytes() int {
-	return s.lease.Bytes() + s.people.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +
+// UserBytes returns the approximate memory size of all user data.
+func (s *State) UserBytes() int {
+	return s.lease.Bytes() + s.users.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +
 		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes() + s.excessAllowlistBytes()
 }
 
@@ -90,14 +90,14 @@ func (s *State) excessAllowlistBytes() int {
 // raiseUserDataLimit raises limit.all.people.bytes if existing user data occupies more than three quarters of that
 // limit. Otherwise the upgrade that introduces the limit could lock users out.
 func (t *tx) raiseUserDataLimit(by id.Identity) {
-	if limit := int64(t.PeopleBytes()) / 3 * 4; limit > t.setting.Get(setting.LimitPeopleBytes) {
+	if limit := int64(t.UserBytes()) / 3 * 4; limit > t.setting.Get(setting.LimitPeopleBytes) {
 		t.setting.Set(t.Turn, setting.Row{Name: setting.LimitPeopleBytes, Value: limit, By: by, Wall: t.Wall})
 	}
 }
 
 // isUserDataFull reports whether user data has reached limit.all.people.bytes.
 func (s *State) isUserDataFull() bool {
-	return s.meta.level >= 2 && s.PeopleBytes() >= int(s.setting.Get(setting.LimitPeopleBytes))
+	return s.meta.level >= 2 && s.UserBytes() >= int(s.setting.Get(setting.LimitPeopleBytes))
 }
 
 // isTooFullForNewNick reports whether the user data limit forbids the claim of a free nickname by an identity that
@@ -111,12 +111,12 @@ func (s *State) isTooFullForNewNick(who id.Identity, n lease.Nick) bool {
 // memory limit is reserved for new users.
 func (s *State) shouldEvictUsers() bool {
 	limit := int(s.setting.Get(setting.LimitPeopleBytes))
-	return s.people.Len() > int(s.setting.Get(setting.LimitPeople)) || s.PeopleBytes() > limit-limit/8
+	return s.users.Len() > int(s.setting.Get(setting.LimitPeople)) || s.UserBytes() > limit-limit/8
 }
 
 // isOverLimits reports whether trimToLimits has anything to remove.
 func (s *State) isOverLimits() bool {
-	_, gone := s.people.LongestGone()
+	_, gone := s.users.LongestGone()
 	return (gone && s.shouldEvictUsers()) || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
 		s.learned.Bytes() > s.learnedHostKeysLimit()
 }

@@ -54,11 +54,11 @@ func TestTablesFitInMemory(t *testing.T) {
 	conversations := limit(setting.LimitAllBytes) / (boundedlog.KeyCost + boundedlog.EntryCost + history.Message{}.Cost())
 	nodes := limit(setting.LimitMembers)
 	worst := map[table.Section]int{
-		// The tables counted in PeopleBytes share one limit. The other values in this group are the amounts by which
+		// The tables counted in UserBytes share one limit. The other values in this group are the amounts by which
 		// each table can still grow after that limit is reached.
 		table.Names:       limit(setting.LimitPeopleBytes),
 		table.Sessions:    limit(setting.LimitAllSessions) * session, // includes the idle status of each session
-		table.People:      users * people.FewKeyedPosts * 72,
+		table.Users:       users * people.FewKeyedPosts * 72,
 		table.Rooms:       limit(setting.LimitAllRooms) * 4 * limit(setting.LimitTopic),
 		table.Reads:       2 * conversations * read,
 		table.Bans:        limit(setting.LimitBans) * (500 + 4*text + ban.MaxReason),
@@ -90,7 +90,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.AuditLog:        audit.MaxBytes + audit.MaxEntries*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),
 		table.RefusedNames:    refused.Max * refused.MaxCost,
 		table.RegisteredRooms: limit(setting.LimitAllRooms) * 200,
-		table.Allowances:      limit(setting.LimitAllowed) * ban.AllowanceCost, // entries beyond the limit are counted in PeopleBytes
+		table.Allowances:      limit(setting.LimitAllowed) * ban.AllowanceCost, // entries beyond the limit are counted in UserBytes
 	}
 	all := 0
 	for _, tab := range New().tables() {
@@ -303,7 +303,7 @@ func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
 				m.enqueue(Attach{Session: m.session(i + 1<<20), Identity: m.identity(i), Nick: m.longNick(i)})
 			})
 			m.fillHistory()
-			counted, messages := m.s.PeopleBytes(), m.s.History().Bytes()
+			counted, messages := m.s.UserBytes(), m.s.History().Bytes()
 			live := liveHeapBytes() - before
 			data := m.s.Image().Encode()
 			m.s = nil
@@ -314,8 +314,8 @@ func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
 			size := len(data)
 			data = nil
 			restored := liveHeapBytes() - before
-			if s.PeopleBytes() != counted || s.History().Bytes() != messages {
-				t.Errorf("%d bytes and %d of messages are counted, after a restore %d and %d", counted, messages, s.PeopleBytes(), s.History().Bytes())
+			if s.UserBytes() != counted || s.History().Bytes() != messages {
+				t.Errorf("%d bytes and %d of messages are counted, after a restore %d and %d", counted, messages, s.UserBytes(), s.History().Bytes())
 			}
 			const mib = 1 << 20
 			t.Logf("%d people: %d MiB, restored %d MiB; counted %d for people and %d for messages; the snapshot has %d MiB",
@@ -336,9 +336,9 @@ func (st *harness) runDueTicks() (n int) {
 		if due, ok := st.s.Due(); !ok || due > st.now {
 			return n
 		}
-		before := st.s.History().Len() + st.s.OwnerLog().Len() + st.s.People().Len()
+		before := st.s.History().Len() + st.s.OwnerLog().Len() + st.s.Users().Len()
 		st.tick()
-		if gone := before - st.s.History().Len() - st.s.OwnerLog().Len() - st.s.People().Len(); gone > TickBudget || gone == 0 {
+		if gone := before - st.s.History().Len() - st.s.OwnerLog().Len() - st.s.Users().Len(); gone > TickBudget || gone == 0 {
 			st.t.Fatalf("a Tick removed %d rows", gone)
 		}
 		n++
@@ -441,8 +441,8 @@ func TestUpgradeRaisesUserDataLimitToFitExistingUsers(t *testing.T) {
 	}
 	st.s.meta.level = 1
 	st.mustApply(0, RaiseLevel{Level: Newest})
-	if maxBytes := int(st.s.Settings().Get(setting.LimitPeopleBytes)); maxBytes <= 16<<10 || st.s.PeopleBytes() > maxBytes-maxBytes/4 {
-		t.Errorf("the limit is %d, and %d bytes are kept", maxBytes, st.s.PeopleBytes())
+	if maxBytes := int(st.s.Settings().Get(setting.LimitPeopleBytes)); maxBytes <= 16<<10 || st.s.UserBytes() > maxBytes-maxBytes/4 {
+		t.Errorf("the limit is %d, and %d bytes are kept", maxBytes, st.s.UserBytes())
 	}
 }
 
@@ -458,11 +458,11 @@ func TestUsersAreEvictedInSmallBatches(t *testing.T) {
 		logInAndOut(i)
 	}
 	st.mustApply(inc, SetSetting{setting.LimitPeople, 20, ""})
-	if a := logInAndOut(100); a.Code != OK || st.s.People().Len() != 101-maxEvictedUsers {
-		t.Fatalf("a newcomer is answered %q; %d people are remembered", a.Code, st.s.People().Len())
+	if a := logInAndOut(100); a.Code != OK || st.s.Users().Len() != 101-maxEvictedUsers {
+		t.Fatalf("a newcomer is answered %q; %d people are remembered", a.Code, st.s.Users().Len())
 	}
-	if n := st.runDueTicks(); n != 5 || st.s.People().Len() != 20 {
-		t.Fatalf("%d Ticks left %d people", n, st.s.People().Len())
+	if n := st.runDueTicks(); n != 5 || st.s.Users().Len() != 20 {
+		t.Fatalf("%d Ticks left %d people", n, st.s.Users().Len())
 	}
 }
 
@@ -485,9 +485,9 @@ func TestUserWithManyConversationsIsEvictedIncrementally(t *testing.T) {
 		if left := len(st.s.Rooms().Reads(who)); before-left > maxEvictedUsers*maxEvictedRows {
 			t.Fatalf("a Tick removed %d read positions", before-left)
 		}
-		if _, known := st.s.People().Get(who); !known {
-			if ticks < 2 || st.s.People().Len() != 10 {
-				t.Errorf("after %d Ticks %d people are remembered", ticks, st.s.People().Len())
+		if _, known := st.s.Users().Get(who); !known {
+			if ticks < 2 || st.s.Users().Len() != 10 {
+				t.Errorf("after %d Ticks %d people are remembered", ticks, st.s.Users().Len())
 			}
 			return
 		}
@@ -525,7 +525,7 @@ func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
 	if st.runDueTicks() == 0 {
 		t.Fatal("nobody is forgotten")
 	}
-	if _, known := st.s.People().Get(who(2)); known || st.s.isUserDataFull() {
+	if _, known := st.s.Users().Get(who(2)); known || st.s.isUserDataFull() {
 		t.Fatalf("they are remembered: %v", known)
 	}
 	st.attach(sessionID(inc, 98), who(n), nick("newcomer"))

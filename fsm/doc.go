@@ -95,7 +95,7 @@
 // table shows. List the table in the package's Parts under a new section. Code that stores or deletes a row must also
 // write that change to the journal. A new package needs a field in State, its constructor in New and a line in
 // State.tables, all in state.go. If users can add rows, the table needs a cost function and must be counted in
-// PeopleBytes (bounds.go).
+// UserBytes (bounds.go).
 //
 // To add a field to the rows of a table, leave their Code method unchanged, and list a table.ColumnPart in the
 // package's Parts under a new section number. The field must be zero below its feature level. Code that sets the

@@ -272,7 +272,7 @@ func (t *tx) eraseUser(identities []id.Identity, e turn.Event) (at id.Event) {
 		t.keys.Erase(t.Turn, who)
 	}
 	t.profiles.Unignore(t.Turn, identities)
-	t.people.Unsign(t.Turn, identities)
+	t.users.Unsign(t.Turn, identities)
 	t.rooms.Unsign(t.Turn, identities)
 	t.bans.Unsign(t.Turn, identities)
 	t.drafts.DropIn(t.Turn, func(place string) bool {

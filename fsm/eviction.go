@@ -77,13 +77,13 @@ func (t *tx) hasMissedRenewal(s lease.Session) bool {
 // of users. It returns false and a refusal if the new user cannot be added.
 func (t *tx) evictForNewUser(who id.Identity) (Answer, bool) {
 	limit := int(t.setting.Get(setting.LimitPeople))
-	_, known := t.people.Get(who)
+	_, known := t.users.Get(who)
 	switch {
 	case known:
 		return Answer{}, true
 	case t.isUserDataFull():
 		return refuse(Full), false
-	case t.people.Len() < limit:
+	case t.users.Len() < limit:
 		return Answer{}, true
 	}
 	n := limit/16 + 1
@@ -101,7 +101,7 @@ func (t *tx) evictForNewUser(who id.Identity) (Answer, bool) {
 func (t *tx) evictOldestUsers(n int) bool {
 	found := false
 	for ; n > 0; n-- {
-		who, ok := t.people.LongestGone()
+		who, ok := t.users.LongestGone()
 		if !ok {
 			break
 		}
@@ -147,11 +147,11 @@ func (t *tx) deleteUserRecords(who id.Identity, nick string) {
 		t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: who})
 	}
 	t.drafts.Drop(t.Turn, who)
-	if _, known := t.people.Get(who); known {
+	if _, known := t.users.Get(who); known {
 		t.profiles.Forget(t.Turn, who)
 		t.bots.Drop(t.Turn, who)
 		t.origins.Forget(t.Turn, who)
 		t.refused.Forget(t.Turn, who)
-		t.people.Forget(t.Turn, who)
+		t.users.Forget(t.Turn, who)
 	}
 }

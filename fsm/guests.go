@@ -39,7 +39,7 @@ func (t *tx) deleteDepartedGuest(who id.Identity) {
 			t.endConversations([]string{place})
 		}
 	}
-	p, _ := t.people.Get(who)
+	p, _ := t.users.Get(who)
 	t.deleteUserRecords(who, p.Nick)
 	t.profiles.ForgetGuest(t.Turn, who)
 	t.bans.Forget(t.Turn, string(who))
@@ -48,7 +48,7 @@ func (t *tx) deleteDepartedGuest(who id.Identity) {
 // checkGuests verifies that every known guest owns a nickname, and that no guest has a key, operator rights or an
 // allowlist entry. It also verifies that no ban or ignore list refers to a guest who has left.
 func (s *State) checkGuests() error {
-	for _, p := range s.people.Guests() {
+	for _, p := range s.users.Guests() {
 		if len(s.lease.Owned(p)) == 0 {
 			return fmt.Errorf("fsm: %s is remembered and has no name", p)
 		}
@@ -63,7 +63,7 @@ func (s *State) checkGuests() error {
 	}
 	for _, r := range s.profiles.Rows() {
 		for _, who := range r.Ignores {
-			if _, known := s.people.Get(who); who.Guest() && !known {
+			if _, known := s.users.Get(who); who.Guest() && !known {
 				return fmt.Errorf("fsm: %s ignores %s, who has gone", r.ID, who)
 			}
 		}
@@ -71,7 +71,7 @@ func (s *State) checkGuests() error {
 	for _, place := range s.bans.Places() {
 		for _, b := range s.bans.In(place) {
 			who := id.Identity(b.ID.Subject)
-			if _, known := s.people.Get(who); who.Guest() && !known {
+			if _, known := s.users.Get(who); who.Guest() && !known {
 				return fmt.Errorf("fsm: %s is kept from %q, and has gone", who, place)
 			}
 		}

@@ -37,7 +37,7 @@ func newHarnessWithGuest(t *testing.T) (st *harness, guestSession id.Session, to
 func (st *harness) wantGuestDataRemoved() {
 	st.t.Helper()
 	st.wantNick("carol", lease.Free, "")
-	if _, known := st.s.People().Get(carol); known {
+	if _, known := st.s.Users().Get(carol); known {
 		st.t.Error("she is remembered")
 	}
 	if rooms, reads := st.s.Rooms().Of(carol), st.s.Rooms().Reads(carol); len(rooms)+len(reads) > 0 {
@@ -116,7 +116,7 @@ func TestGuestReclaimsNickOnlyIfStillFree(t *testing.T) {
 
 func (st *harness) wantUnknownUser(who id.Identity) {
 	st.t.Helper()
-	if _, known := st.s.People().Get(who); known {
+	if _, known := st.s.Users().Get(who); known {
 		st.t.Errorf("%s is remembered", who)
 	}
 }

@@ -185,7 +185,7 @@ func dumpVisibleState(s *State) string {
 	for _, n := range s.Lease().Names() {
 		out += fmt.Sprintln(n.Key, n.Owner, n.Token, n.State, n.Sessions, n.GraceUntil, n.Registered, n.ReservedUntil, n.Team)
 	}
-	out += fmt.Sprintln(s.Lease().Sessions(), s.Lease().Last(), s.Rooms().Rooms(), s.History().Len(), s.People().Len())
+	out += fmt.Sprintln(s.Lease().Sessions(), s.Lease().Last(), s.Rooms().Rooms(), s.History().Len(), s.Users().Len())
 	out += fmt.Sprintln(s.Members().Members(), s.Members().Tokens(), s.Members().Operators(), s.Settings().Rows())
 	out += fmt.Sprintln(s.Profiles().Rows(), s.Presence().Marks(), s.Presence().Idles(), s.Bans().Allowances())
 	for _, r := range s.Rooms().Rooms() {

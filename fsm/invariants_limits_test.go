@@ -139,14 +139,14 @@ func TestUserLimitEvictsLongestOfflineUser(t *testing.T) {
 			st.mustApply(incA, Release{Session: s, Reads: []Position{{s.Number, fmt.Sprint("#r", i), id.Event{Index: st.index}}}})
 		}
 		st.attach(sessionID(incB, 1), bob, nick("bob"))
-		if _, ok := st.s.People().Get(who(3)); ok {
+		if _, ok := st.s.Users().Get(who(3)); ok {
 			t.Fatal("the one gone longest is remembered")
 		}
 		remaining := 9 // up to maxEvictedUsers are evicted at once
 		if st.s.Level() == 1 {
 			remaining = 10
 		}
-		if _, ok := st.s.People().Get(who(1)); ok != (st.s.Level() == 1) {
+		if _, ok := st.s.Users().Get(who(1)); ok != (st.s.Level() == 1) {
 			t.Fatalf("the user who left later is remembered: %v", ok)
 		}
 		if got := st.s.Rooms().Of(who(3)); len(got) > 0 {
@@ -158,8 +158,8 @@ func TestUserLimitEvictsLongestOfflineUser(t *testing.T) {
 		if _, ok := st.s.Rooms().Room("#r3"); ok || len(st.s.History().Last("#r3", 1)) > 0 {
 			t.Fatal("the room with nobody in it is there")
 		}
-		if st.s.People().Len() != remaining {
-			t.Fatalf("%d are remembered", st.s.People().Len())
+		if st.s.Users().Len() != remaining {
+			t.Fatalf("%d are remembered", st.s.Users().Len())
 		}
 	})
 }

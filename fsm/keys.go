@@ -272,7 +272,7 @@ func (c AssignKey) run(t *tx) Answer {
 	if own.Guest() || c.Who.Guest() {
 		return refuse(NoKey)
 	}
-	if _, known := t.people.Get(c.Who); !known {
+	if _, known := t.users.Get(c.Who); !known {
 		return refuse(NoSuchName)
 	}
 	if a, ok := t.checkKeyAssignable(c.Who, c.Key); !ok {

@@ -73,7 +73,7 @@ func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
 		}
 	}
 	st.wantNick("stray", lease.Free, "")
-	if _, known := st.s.People().Get(phone.Own()); known || len(st.s.Rooms().Reads(phone.Own())) > 0 {
+	if _, known := st.s.Users().Get(phone.Own()); known || len(st.s.Rooms().Reads(phone.Own())) > 0 {
 		t.Fatal("it is remembered")
 	}
 	st.wantRefused(incB, Post{Session: phoneSession, Token: own, Room: "#lobby", Text: "x"}, NoSession)
@@ -159,7 +159,7 @@ func TestRemovedFirstKeyStaysDenied(t *testing.T) {
 		st.mustApply(incA, Attach{Session: s, Identity: id.Identity(fmt.Sprint("SHA256:p", i)), Nick: nick(fmt.Sprint("p", i))})
 		st.mustApply(incA, Release{Session: s})
 	}
-	if _, known := st.s.People().Get(alice); known {
+	if _, known := st.s.Users().Get(alice); known {
 		t.Fatal("she is remembered")
 	}
 	st.wantRefused(incA, attachWithKey(sessionID(incA, 6), alice, "", "alice"), KeyDenied)

@@ -244,10 +244,10 @@ func TestEndingExecSessionPreservesLastSeenAndNotices(t *testing.T) {
 			owner.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 			script.mustApply(joinCommand(id.Session{}, 0, "#ops"))
 			owner.mustApply(RoomKick{Room: "#ops", Who: bob})
-			before, _ := st.s.People().Get(bob)
+			before, _ := st.s.Users().Get(bob)
 			st.advanceTime(id.Second)
 			end(st, script)
-			if after, _ := st.s.People().Get(bob); after.Wall != before.Wall || len(st.s.RemovalNotices(bob)) != 1 {
+			if after, _ := st.s.Users().Get(bob); after.Wall != before.Wall || len(st.s.RemovalNotices(bob)) != 1 {
 				t.Errorf("bob was %+v, and is %+v", before, after)
 			}
 		})

@@ -125,7 +125,7 @@ func (w *level4Workload) apply(commands ...Command) {
 	var e wire.Encoder
 	archived.Serialize(e.Coder())
 	w.sum.Write(e.Bytes())
-	fmt.Fprintln(w.sum, out.Archive.Begins, w.s.PeopleBytes())
+	fmt.Fprintln(w.sum, out.Archive.Begins, w.s.UserBytes())
 }
 
 func (w *level4Workload) restartNode() {

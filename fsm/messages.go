@@ -86,7 +86,7 @@ func (c Post) run(t *tx) Answer {
 	if c.Text == "" || (c.Room == "") == (c.To == "") {
 		return refuse(BadName)
 	}
-	if at, isRetry := t.people.FindPost(s.Identity, c.IdempotencyKey); isRetry && c.IdempotencyKey != "" {
+	if at, isRetry := t.users.FindPost(s.Identity, c.IdempotencyKey); isRetry && c.IdempotencyKey != "" {
 		t.markErasedOnRetry(at)
 		return okWithEvent(at)
 	}
@@ -180,7 +180,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		if t.isUserDataFull() {
 			limit = people.FewKeyedPosts
 		}
-		t.people.RecordPost(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
+		t.users.RecordPost(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
 	}
 	return at
 }
@@ -192,7 +192,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 func (t *tx) handleEvictedConversations(emptied []string) {
 	t.endConversations(slices.DeleteFunc(emptied, func(place string) bool {
 		a, b, _ := room.Partners(place)
-		return t.HasArchive() && (a.Guest() || b.Guest() || int64(t.PeopleBytes()) < t.setting.Get(setting.LimitPeopleBytes)/2)
+		return t.HasArchive() && (a.Guest() || b.Guest() || int64(t.UserBytes()) < t.setting.Get(setting.LimitPeopleBytes)/2)
 	}))
 }
 

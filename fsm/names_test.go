@@ -30,7 +30,7 @@ func TestClaimIsAtomic(t *testing.T) {
 		if row, _ := st.s.Lease().Session(s); row.Nick != "al" || row.Since != st.now || row.Identity != alice {
 			t.Fatalf("the session is %+v", row)
 		}
-		if p, _ := st.s.People().Get(alice); p.Nick != "al" {
+		if p, _ := st.s.Users().Get(alice); p.Nick != "al" {
 			t.Fatalf("she is remembered as %q", p.Nick)
 		}
 	})

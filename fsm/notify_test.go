@@ -94,7 +94,7 @@ func TestAtHereMentionSurvivesDisconnectAtLevel4(t *testing.T) {
 		"back before sweep": func(st *harness, all []testUser) {
 			restart(st, all)
 			for _, v := range all {
-				p, _ := st.s.People().Get(v.who)
+				p, _ := st.s.Users().Get(v.who)
 				st.attach(sessionID(next, v.s.Number), v.who, nick(p.Nick))
 			}
 		},

@@ -36,7 +36,7 @@ func (o *observer) checkGuestCleanup(t *observedEntry) {
 			o.recordViolation(neverLate, "%q is kept for %s, a guest, with %d sessions", key, n.Owner, len(n.Live))
 		}
 	}
-	for _, who := range t.s.People().Guests() {
+	for _, who := range t.s.Users().Guests() {
 		if len(t.s.Lease().Of(who)) == 0 {
 			o.recordViolation(neverLate, "%s, a guest, is remembered", who)
 		}

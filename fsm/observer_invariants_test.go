@@ -180,7 +180,7 @@ func (o *observer) checkProfileEvent(e turn.Event) {
 // checkProfiles checks that the stored preferences and ignore lists of known users match the emitted events.
 func (o *observer) checkProfiles(t *observedEntry) {
 	for at, text := range o.preferences {
-		if _, known := t.s.People().Get(at.who); !known {
+		if _, known := t.s.Users().Get(at.who); !known {
 			delete(o.preferences, at)
 			continue
 		}
@@ -189,7 +189,7 @@ func (o *observer) checkProfiles(t *observedEntry) {
 		}
 	}
 	for who, ignored := range o.ignores {
-		if _, known := t.s.People().Get(who); !known {
+		if _, known := t.s.Users().Get(who); !known {
 			delete(o.ignores, who)
 			continue
 		}
@@ -289,7 +289,7 @@ func (o *observer) checkPosts(t *observedEntry) {
 		o.checkHistory(t, place, all)
 	}
 	for who := range o.idempotencyKeys {
-		if _, known := t.s.People().Get(who); !known {
+		if _, known := t.s.Users().Get(who); !known {
 			delete(o.idempotencyKeys, who)
 		}
 	}

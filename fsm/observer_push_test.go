@@ -32,7 +32,7 @@ func (o *observer) checkPushTopics(t *observedEntry) {
 			lostKey = lostKey || slices.Contains([]turn.Kind{turn.NotAllowed, turn.KeyRemoved}, e.Kind)
 		}
 		_, deleted := t.deletedUsers[who]
-		_, known := t.s.People().Get(who)
+		_, known := t.s.Users().Get(who)
 		switch now := t.s.Profiles().Of(who); {
 		case mayEnd, deleted, !known:
 		case now.PushTopic != topic && (o.previous.level >= 7 || !lostKey):

@@ -169,7 +169,7 @@ func measureLimitUsage(s *State) map[string]limitUsage {
 	marks, idles := s.Presence().Counts()
 	all := map[string]limitUsage{
 		"names": {names, setting.LimitAllNames}, "sessions": {sessions, setting.LimitAllSessions},
-		"people": {s.People().Len(), setting.LimitPeople}, "rooms": {s.Rooms().Len(), setting.LimitAllRooms},
+		"people": {s.Users().Len(), setting.LimitPeople}, "rooms": {s.Rooms().Len(), setting.LimitAllRooms},
 		"members": {s.Members().Len(), setting.LimitMembers}, "operators": {len(s.Members().Operators()), setting.LimitOperators},
 		"bans": {s.Bans().Size(""), setting.LimitBans}, "allowed": {s.Bans().AllowedLen(), setting.LimitAllowed},
 		"messages": {s.History().Len(), setting.LimitAllMessages}, "changes of ownership": {s.OwnerLog().Len(), setting.LimitTrail},

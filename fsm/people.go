@@ -95,7 +95,7 @@ func (c SetIgnored) run(t *tx) Answer {
 	if !room.ValidPartner(c.Who) || c.Who == s.Identity {
 		return refuse(BadName)
 	}
-	if _, known := t.people.Get(c.Who); c.Who.Guest() && !known {
+	if _, known := t.users.Get(c.Who); c.Who.Guest() && !known {
 		return refuse(NoSuchName)
 	}
 	mine := t.profiles.Of(s.Identity)

@@ -132,7 +132,7 @@ func TestProfileIsEvictedWithItsUser(t *testing.T) {
 	}
 	st.mustApply(incA, Release{Session: sessionID(incA, 4)})
 	st.attach(sessionID(incB, 1), bob, nick("bob"))
-	if _, known := st.s.People().Get(who(3)); known {
+	if _, known := st.s.Users().Get(who(3)); known {
 		t.Fatal("3 is remembered")
 	}
 	if r := st.s.Profiles().Of(who(3)); len(r.Values)+len(r.Ignores) > 0 || st.s.Profiles().Len() != 9 {

@@ -20,7 +20,7 @@ func dumpQueryResults(s *State) string {
 		mark, _ := s.Bots().Get(who)
 		out += fmt.Sprintln(draft, mark)
 		weakest := s.Lease().WeakestFirst(who)
-		person, known := s.People().Get(who)
+		person, known := s.Users().Get(who)
 		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().Of(who), weakest, person, known)
 		out += fmt.Sprintln(s.Rooms().Of(who), s.Rooms().Reads(who))
 		for n := range 10 {

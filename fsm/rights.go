@@ -304,7 +304,7 @@ func (t *tx) sessionActor(s lease.Session) room.Actor {
 
 // lastNick returns the nickname that an identity used most recently, or "" if the identity is unknown.
 func (t *tx) lastNick(who id.Identity) string {
-	p, _ := t.people.Get(who)
+	p, _ := t.users.Get(who)
 	return p.Nick
 }
 

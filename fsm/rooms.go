@@ -426,7 +426,7 @@ func (c Invite) run(t *tx) Answer {
 	case t.isMutedOrUnregistered(c.Room, row.Identity, &a):
 		return a
 	}
-	if _, known := t.people.Get(c.Who); !known {
+	if _, known := t.users.Get(c.Who); !known {
 		return refuse(NoSuchName)
 	}
 	seat := room.Participant{Place: c.Room, Who: c.Who}

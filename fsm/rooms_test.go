@@ -152,7 +152,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	wantNotices := func(want ...string) {
 		t.Helper()
 		c.reloadFromSnapshot()
-		p, _ := c.s.People().Get(bob)
+		p, _ := c.s.Users().Get(bob)
 		var got []string
 		for _, n := range p.News {
 			got = append(got, fmt.Sprint(n.Place, " ", n.Banned, " ", n.By, " ", n.ByNick, " ", n.Reason))
@@ -185,7 +185,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	for _, name := range many[1:] {
 		kick(name)
 	}
-	if p, _ := c.s.People().Get(bob); len(p.News) != people.News || p.News[0].Place != "#m1" {
+	if p, _ := c.s.Users().Get(bob); len(p.News) != people.News || p.News[0].Place != "#m1" {
 		t.Fatalf("%+v", p.News)
 	}
 	// Banning a user who is not in the room creates a notice only if the user was invited.

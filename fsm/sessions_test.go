@@ -158,7 +158,7 @@ func TestExecSessionDoesNotCountAsInteractiveLogin(t *testing.T) {
 	s, script := sessionID(inc, 1), sessionID(inc, 2)
 	st.attach(s, alice, nick("alice"))
 	st.mustApply(inc, Detach{Session: s, How: SaidBye})
-	before, _ := st.s.People().Get(alice)
+	before, _ := st.s.Users().Get(alice)
 	st.advanceTime(id.Minute)
 	st.mustApply(inc, Attach{Session: script, Identity: alice, Nick: nick("alice"), For: ForCommand})
 	if e := st.last.Events[0]; e.Kind != turn.Attached || e.Cause != turn.ForCommand {
@@ -169,7 +169,7 @@ func TestExecSessionDoesNotCountAsInteractiveLogin(t *testing.T) {
 	if e := st.last.Events[1]; e.Cause != turn.ForCommand {
 		t.Errorf("its end is told as %+v", e)
 	}
-	after, _ := st.s.People().Get(alice)
+	after, _ := st.s.Users().Get(alice)
 	if after.Wall != before.Wall || after.Seen <= before.Seen {
 		t.Errorf("alice was %+v and is %+v", before, after)
 	}

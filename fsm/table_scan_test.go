@@ -97,7 +97,7 @@ func checkCommandsScanFewRows(st *harness, inc id.Incarnation) {
 			t.Errorf("%T visited %d rows", c, n)
 		}
 	}
-	if _, known := st.s.People().Get(who(3)); known {
+	if _, known := st.s.Users().Get(who(3)); known {
 		t.Error("the user who left is still remembered")
 	}
 }

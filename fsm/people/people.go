@@ -255,19 +255,19 @@ func (t *Table) Guests() []id.Identity {
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	t.rows.Delete(who)
 	t.evictable.Delete(who)
-	tn.Journal.Delete(table.People, string(who))
+	tn.Journal.Delete(table.Users, string(who))
 }
 
 func (t *Table) put(tn *turn.Turn, p User) {
 	t.rows.Put(p)
 	t.updateEvictionQueue(p)
-	p.Serialize(tn.Journal.Put(table.People))
+	p.Serialize(tn.Journal.Put(table.Users))
 }
 
 // Parts returns the table's snapshot section. The lease table must be restored first, because rebuilding the eviction
 // queue requires knowing which users own a nickname.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.People, t.rows, t.updateEvictionQueue)}
+	return []table.Part{table.RowsPart(table.Users, t.rows, t.updateEvictionQueue)}
 }
 
 // Check returns an error for the first violated invariant, or nil.

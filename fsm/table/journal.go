@@ -16,7 +16,7 @@ const (
 	Streams
 	Sessions
 	Names
-	People
+	Users
 	Rooms
 	Memberships
 	Reads

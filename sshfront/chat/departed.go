@@ -18,13 +18,13 @@ import (
 // lastOwner returns the most recent owner of a free nickname, if the owner log still records one.
 func lastOwner(st *fsm.State, key string) (User, bool) {
 	last, _ := lookup.LastOwner(st, key)
-	_, known := st.People().Get(last.Identity) // the state does not retain guests who have left
+	_, known := st.Users().Get(last.Identity) // the state does not retain guests who have left
 	return User{last.Identity, last.Nick}, known
 }
 
 // hasLeftUnderNick reports whether a user currently owns no nickname, and their last nickname was former.Name.
 func hasLeftUnderNick(st *fsm.State, former User) bool {
-	p, _ := st.People().Get(former.ID)
+	p, _ := st.Users().Get(former.ID)
 	return len(st.Lease().Owned(former.ID)) == 0 && strings.EqualFold(p.Nick, former.Name)
 }
 
@@ -43,7 +43,7 @@ func (a Actor) explainUnownedNick(n lease.Nick) (reason *lang.Phrase) {
 // them. It returns nil if the actor shares no room or conversation with that user, because the actor could then not
 // have seen the user leave.
 func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
-	p, known := st.People().Get(former.ID)
+	p, known := st.Users().Get(former.ID)
 	shares, shared := a.sharedRoom(st, former.ID)
 	if !known || former.ID == a.Who || (!shares && !a.hasConversationWith(st, former.ID)) {
 		return nil

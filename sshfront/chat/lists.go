@@ -66,7 +66,7 @@ func (a Actor) Whois(typed string) (p record.Person, err error) {
 // WhoisByIdentity returns the details that the actor may see about an identity, under its current nickname.
 func (a Actor) WhoisByIdentity(who id.Identity) (p record.Person, err error) {
 	a.View(func(st *fsm.State) {
-		last, _ := st.People().Get(who)
+		last, _ := st.Users().Get(who)
 		if name, has := ReachableNick(st, who, last.Nick); has {
 			p = record.OfPerson(st, name, a.Who)
 		} else {

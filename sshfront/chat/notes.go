@@ -88,7 +88,7 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	text := match.Fold(m.Text) // outside the lock
 	inText := func(name string) bool { return strings.Contains(text, match.Fold(name)) }
 	a.View(func(st *fsm.State) {
-		if p, known := st.People().Get(m.Answers); known {
+		if p, known := st.Users().Get(m.Answers); known {
 			all = append(all, mentionCandidate{User{m.Answers, p.Nick}, true})
 		}
 		for _, n := range addressed {
@@ -113,7 +113,7 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 			if len(keys) > 0 {
 				continue
 			}
-			if p, _ := st.People().Get(who); inText(p.Nick) {
+			if p, _ := st.Users().Get(who); inText(p.Nick) {
 				all = append(all, mentionCandidate{User: User{who, p.Nick}})
 			}
 		}
@@ -166,7 +166,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		}
 		return nil
 	}
-	p, _ := st.People().Get(r.ID)
+	p, _ := st.Users().Get(r.ID)
 	_, _, private := room.Partners(place)
 	if !private && !st.Rooms().In(place, r.ID) {
 		return a.outsiderNote(st, place, r.User), nil // always warn, because nothing alerts the user
@@ -257,7 +257,7 @@ func (a Actor) IgnoredRecipientNote(who id.Identity, name string) (text string) 
 func (a Actor) NoAccessNote(who User) (note string) {
 	a.View(func(st *fsm.State) {
 		if lookup.IsLockedOut(st, who.ID) {
-			p, _ := st.People().Get(who.ID)
+			p, _ := st.Users().Get(who.ID)
 			note = a.noAccessText(cmp.Or(who.Name, p.Nick))
 		}
 	})

@@ -139,7 +139,7 @@ func PartnerNick(st *fsm.State, place string, who id.Identity) string {
 	if !private {
 		return ""
 	}
-	p, _ := st.People().Get(other)
+	p, _ := st.Users().Get(other)
 	n, _ := ReachableNick(st, other, p.Nick)
 	return n.Display
 }

@@ -118,6 +118,6 @@ func bestKnownNick(st *fsm.State, who id.Identity) string {
 	if name, ofTeam := st.TeamName(who); ofTeam {
 		return name.Display
 	}
-	p, _ := st.People().Get(who)
+	p, _ := st.Users().Get(who)
 	return p.Nick
 }

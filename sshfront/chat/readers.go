@@ -95,6 +95,6 @@ func latestNick(st *fsm.State, who id.Identity) string {
 			return n.Display
 		}
 	}
-	p, _ := st.People().Get(who)
+	p, _ := st.Users().Get(who)
 	return p.Nick
 }

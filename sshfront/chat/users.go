@@ -210,7 +210,7 @@ func (a Actor) membersFormerlyNamed(name string, owner id.Identity) []User {
 func (a Actor) filterByLastNick(all []id.Identity, match func(last string) bool) (found []User) {
 	ViewInChunks(a.View, all, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
-			if p, _ := st.People().Get(who); match(p.Nick) {
+			if p, _ := st.Users().Get(who); match(p.Nick) {
 				found = append(found, User{who, DisambiguateNick(st, who, p.Nick)})
 			}
 		}

@@ -42,7 +42,7 @@ func filterBotCommands(c Call, include func(*fsm.State, id.Identity) bool) (all 
 			return in && !own.Ignoring(who) && include(st, who)
 		}
 		for _, b := range st.Bots().Offering(eligible) {
-			p, _ := st.People().Get(b.ID)
+			p, _ := st.Users().Get(b.ID)
 			name, _ := chat.ReachableNick(st, b.ID, p.Nick)
 			member, _ := st.Rooms().Member(room.Participant{Place: c.Place, Who: b.ID})
 			here := lookup.Connected(st, b.ID)

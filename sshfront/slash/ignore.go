@@ -18,7 +18,7 @@ import (
 func ignoredUsers(c Call) (all []chat.User) {
 	c.View(func(st *fsm.State) {
 		for _, who := range st.Profiles().Of(c.Who).Ignores {
-			p, _ := st.People().Get(who)
+			p, _ := st.Users().Get(who)
 			u := chat.User{ID: who, Name: chat.DisambiguateNick(st, who, p.Nick)}
 			if n, ok := chat.ReachableNick(st, who, p.Nick); ok {
 				u.Name = n.Display

@@ -512,7 +512,7 @@ func TestSeatOfErasedUserIsNotReattached(t *testing.T) {
 			n.drainStream()
 			h := s.Holds()
 			n.machine.View(func(st *fsm.State) {
-				if _, known := st.People().Get(alice); known || h.Refused == nil || !st.Forgotten(alice, h.Token) {
+				if _, known := st.Users().Get(alice); known || h.Refused == nil || !st.Forgotten(alice, h.Token) {
 					t.Errorf("cut off: %v; she is known: %v, and holds %+v", cutOff, known, h)
 				}
 			})

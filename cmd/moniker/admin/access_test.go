@@ -321,13 +321,13 @@ func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, file
 		was, _ := before.Keys().Who(key)
 		now, _ := m.State.Keys().Who(key)
 		stays := func(k keyring.Key) bool { return file[k.Print] == file[key] && !before.UnlistedKey(k.Print) }
-		person, _ := before.People().Get(now)
+		person, _ := before.Users().Get(now)
 		keepsNick := before.Lease().Row(file[key]).Owner == now || person.Nick == file[key]
 		if file[key] == "" || file[key] == confirmed || now == was || keepsNick && slices.ContainsFunc(before.Keys().Of(now), stays) {
 			continue
 		}
 		// The keys of a new team member form one account, whose identity is derived from one of those keys.
-		if _, existed := before.People().Get(now); existed || file[now.First()] != file[key] {
+		if _, existed := before.Users().Get(now); existed || file[now.First()] != file[key] {
 			t.Fatalf("%s has gained the account %s, which was not %s of the team", key, now, file[key])
 		}
 	}

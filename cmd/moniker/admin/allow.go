@@ -109,7 +109,7 @@ func (c *call) warnIfAllowlistUnused() {
 }
 
 func userLabel(s *fsm.State, who id.Identity) string {
-	p, _ := s.People().Get(who)
+	p, _ := s.Users().Get(who)
 	return resolvedTarget{subject: string(who), nick: nullString(p.Nick)}.fullName()
 }
 
@@ -121,7 +121,7 @@ func (c *call) runAllowList(cmd *cobra.Command, _ []string) error {
 		now = timestamp(s.Clock())
 		for _, a := range s.ListedKeys() {
 			who, _ := s.Keys().Who(a.Who.First())
-			p, _ := s.People().Get(who)
+			p, _ := s.Users().Get(who)
 			all = append(all, allowedKeyJSON{Key: a.Who.First(), Identity: who, Nick: nullString(p.Nick), Note: nullString(a.Note), By: nullString(a.By), Since: timestamp(a.Wall)})
 		}
 		exceptions = allowlistExceptions(s, all)

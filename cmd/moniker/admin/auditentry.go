@@ -96,7 +96,7 @@ func (c *call) logAuditEntry(r audit.Result) {
 	line := []any{"uid", c.UID}
 	if c.Who != "" {
 		c.node.View(func(s *fsm.State) {
-			p, _ := s.People().Get(c.Who)
+			p, _ := s.Users().Get(c.Who)
 			name = p.Nick
 		})
 		line = []any{"key", c.Who, "from", c.Address}

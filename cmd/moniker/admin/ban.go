@@ -208,7 +208,7 @@ func (c *call) dryRunBan(proposal fsm.Ban, found resolvedTarget) (result banJSON
 		} else if who.Guest() {
 			err = answerToError(fsm.Answer{Code: fsm.NoKey}, found.shortName())
 		}
-		by, _ := s.People().Get(proposal.By)
+		by, _ := s.Users().Get(proposal.By)
 		b := ban.Ban{ID: ban.Key{Subject: found.subject}, Nick: string(found.nick), Reason: proposal.Reason, By: proposal.By, ByNick: by.Nick, Wall: s.Clock()}
 		if proposal.For > 0 {
 			b.Until = s.Time().Add(proposal.For)

@@ -107,7 +107,7 @@ func (a targetArg) find(s *fsm.State) resolvedTarget {
 		return resolvedTarget{subject: a.network.String()}
 	case a.key.Print != "":
 		who, _ := s.Keys().Who(a.key.In(s))
-		p, _ := s.People().Get(who)
+		p, _ := s.Users().Get(who)
 		return resolvedTarget{string(who), nullString(p.Nick), len(s.Lease().Of(who))}
 	}
 	n := lookupNick(s, a.name)

@@ -46,7 +46,7 @@ func (c *call) runBotList(cmd *cobra.Command, _ []string) error {
 	bots := []botJSON{}
 	if err := c.readState(cmd.Context(), func(s *fsm.State) {
 		for _, b := range s.Bots().Bots() {
-			p, _ := s.People().Get(b.ID)
+			p, _ := s.Users().Get(b.ID)
 			j := botJSON{nullString(p.Nick), b.ID, b.Marked, s.Lease().Present(b.ID), []string{}}
 			for _, o := range b.Commands {
 				j.Commands = append(j.Commands, o.Name)

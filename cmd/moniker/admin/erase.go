@@ -231,7 +231,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 			out.Names = len(s.Lease().Owned(all[0]))
 			addresses = len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
-			_, known = s.People().Get(all[0])
+			_, known = s.Users().Get(all[0])
 			emptied = chat.RoomsErasedOnLeave(s, all[0])
 			remaining = chat.RemovedKeyWarnings(lang.English, s, all[0])
 			ofOthers = chat.CollateralErasureQueries(s, all)

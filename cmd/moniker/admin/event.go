@@ -326,7 +326,7 @@ func (w *watcher) eventNick(e *turn.Event) string {
 	name := e.Nick
 	if name == "" && e.Identity != "" {
 		w.node.View(func(s *fsm.State) {
-			p, _ := s.People().Get(e.Identity)
+			p, _ := s.Users().Get(e.Identity)
 			name = p.Nick
 		})
 	}

@@ -44,7 +44,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 	for group := range lease.Groups {
 		node.View(func(s *fsm.State) {
 			l.now = timestamp(s.Clock())
-			for p := range s.People().In(group) {
+			for p := range s.Users().In(group) {
 				l.addUser(s, p, hostKey)
 			}
 		})

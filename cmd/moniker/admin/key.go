@@ -154,7 +154,7 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 	misfiled := false
 	err = c.beginChange(ctx, func(s *fsm.State) {
 		user := id.Identity(who.find(s).subject)
-		_, hasUser = s.People().Get(user)
+		_, hasUser = s.Users().Get(user)
 		hasUser = hasUser && (who.key.Print != "" || s.Lease().Row(who.name.Key).Owner == user)
 		row, misfiled = s.Keys().Key(typed.In(s))
 		misfiled = misfiled && row.Who != user && !row.First() && (row.Removed || s.UnlistedKey(row.Print))

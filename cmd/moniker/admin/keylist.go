@@ -73,7 +73,7 @@ func (l keyList) newChange(s *fsm.State, change string, key id.Fingerprint, entr
 		ch.Key = entry.First()
 		ch.Identity, _ = s.Keys().Who(ch.Key)
 	}
-	p, _ := s.People().Get(ch.Identity)
+	p, _ := s.Users().Get(ch.Identity)
 	ch.Nick = nullString(p.Nick)
 	return ch
 }

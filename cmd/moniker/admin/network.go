@@ -66,7 +66,7 @@ func (c *call) usersInNetwork(subject string, exclude id.Identity) (names []stri
 					return err == nil && p.Contains(a.Unmap().WithZone(""))
 				})
 				if from && !operator && person.Who != exclude {
-					known, _ := s.People().Get(person.Who)
+					known, _ := s.Users().Get(person.Who)
 					names, who = append(names, known.Nick), append(who, person.Who)
 				}
 			}
@@ -86,7 +86,7 @@ func (c *call) collateralBanWarning(target resolvedTarget, networks []networkJSO
 		for _, who := range n.otherIDs {
 			c.node.View(func(s *fsm.State) {
 				if _, banned := s.Bans().Get(ban.Key{Kind: ban.Out, Subject: string(who)}); !banned && !seen[who] {
-					p, _ := s.People().Get(who)
+					p, _ := s.Users().Get(who)
 					seen[who], names = true, append(names, cmp.Or(p.Nick, shortKey(who)))
 					connected += min(1, len(s.Lease().Of(who)))
 				}

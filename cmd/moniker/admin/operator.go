@@ -123,7 +123,7 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 		for _, o := range s.Members().Operators() {
 			j := operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall)}
 			name, _ := s.TeamName(o.ID)
-			person, _ := s.People().Get(o.ID)
+			person, _ := s.Users().Get(o.ID)
 			j.Nick = nullString(cmp.Or(name.Display, person.Nick))
 			operators = append(operators, j)
 			for _, k := range s.Keys().Of(o.ID) {

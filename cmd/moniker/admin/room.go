@@ -156,7 +156,7 @@ type roomDetailsJSON struct {
 	roomJSON
 	Connected int              `json:"connected"` // members with an open session
 	Newest    timestamp        `json:"newest"`    // time of the newest message; null if there is none
-	People    []roomMemberJSON `json:"people"`
+	Users     []roomMemberJSON `json:"people"`
 	Invited   []roomMemberJSON `json:"invited"`
 	Bans      []banJSON        `json:"bans"`
 	Mutes     []banJSON        `json:"mutes"`
@@ -197,11 +197,11 @@ func (c *call) runRoomShow(cmd *cobra.Command, args []string) error {
 		r.setArchiveUsage(archived[name])
 	}
 	readers := chat.RoomReaders(c.node.View, name)
-	r.People = slices.Grow(r.People, len(readers)) // preallocate to avoid growing the slice under the lock
+	r.Users = slices.Grow(r.Users, len(readers)) // preallocate to avoid growing the slice under the lock
 	for batch := range slices.Chunk(readers, membersPerLock) {
 		c.node.View(func(s *fsm.State) { r.addReaders(s, batch) })
 	}
-	slices.SortFunc(r.People, func(a, b roomMemberJSON) int {
+	slices.SortFunc(r.Users, func(a, b roomMemberJSON) int {
 		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Identity, b.Identity))
 	})
 	if c.json {
@@ -218,7 +218,7 @@ func roomDetails(s *fsm.State, name string) (roomDetailsJSON, bool) {
 		return roomDetailsJSON{}, false
 	}
 	r := roomDetailsJSON{
-		roomJSON: roomToJSON(s, row), People: []roomMemberJSON{}, Invited: []roomMemberJSON{},
+		roomJSON: roomToJSON(s, row), Users: []roomMemberJSON{}, Invited: []roomMemberJSON{},
 		Bans: bansInPlace(s, name, ban.Out), Mutes: bansInPlace(s, name, ban.Mute),
 	}
 	if messages := s.History().Last(name, 1); len(messages) > 0 {
@@ -227,11 +227,11 @@ func roomDetails(s *fsm.State, name string) (roomDetailsJSON, bool) {
 	return r, true
 }
 
-// addReaders appends a batch of users to r.People or r.Invited, and updates r.Connected.
+// addReaders appends a batch of users to r.Users or r.Invited, and updates r.Connected.
 func (r *roomDetailsJSON) addReaders(s *fsm.State, batch []record.Reader) {
 	operators := s.RoomOperators(r.Room)
 	for _, reader := range batch {
-		p, _ := s.People().Get(reader.Owner)
+		p, _ := s.Users().Get(reader.Owner)
 		user := roomMemberJSON{
 			Nick: nullString(p.Nick), Identity: reader.Owner, Connected: s.Lease().Present(reader.Owner),
 			Operator: slices.Contains(operators, reader.Owner), Locked: reader.Status == record.ReaderLocked, label: reader.Label,
@@ -240,7 +240,7 @@ func (r *roomDetailsJSON) addReaders(s *fsm.State, batch []record.Reader) {
 			r.Invited = append(r.Invited, user)
 			continue
 		}
-		r.People = append(r.People, user)
+		r.Users = append(r.Users, user)
 		if user.Connected {
 			r.Connected++
 		}
@@ -307,11 +307,11 @@ func roomNickGroups(r roomDetailsJSON) []nickGroup {
 		return names
 	}
 	return []nickGroup{
-		{"mods", people(r.People, func(p roomMemberJSON) bool { return p.Operator })},
-		{"online", people(r.People, func(p roomMemberJSON) bool { return p.Connected })},
-		{"offline", people(r.People, func(p roomMemberJSON) bool { return !p.Connected })},
+		{"mods", people(r.Users, func(p roomMemberJSON) bool { return p.Operator })},
+		{"online", people(r.Users, func(p roomMemberJSON) bool { return p.Connected })},
+		{"offline", people(r.Users, func(p roomMemberJSON) bool { return !p.Connected })},
 		{"invited", people(r.Invited, func(roomMemberJSON) bool { return true })},
-		{"locked", people(slices.Concat(r.People, r.Invited), func(p roomMemberJSON) bool { return p.Locked })},
+		{"locked", people(slices.Concat(r.Users, r.Invited), func(p roomMemberJSON) bool { return p.Locked })},
 		{"banned", formatBans(r.Bans)},
 		{"muted", formatBans(r.Mutes)},
 	}

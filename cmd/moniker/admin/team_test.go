@@ -562,7 +562,7 @@ func TestUserWhoseLastKeyHasMovedCanBeShown(t *testing.T) {
 		expectOutputContains(t, f.run(0, line), 0)
 	}
 	var adoption hostKeyAdoption
-	ann, _ := f.State.People().Get(keyFingerprint("lost").Own())
+	ann, _ := f.State.Users().Get(keyFingerprint("lost").Own())
 	adoption.addUser(f.State, ann, "SHA256:host")
 	if adoption.recentUsers != 0 {
 		t.Error("a rotation of the host key waits for a user without a key")

@@ -128,7 +128,7 @@ func teamMemberToJSON(s *fsm.State, name lease.Name, pushURL string) teamMemberJ
 		Nick: name.Display, Identity: who, Connected: s.Lease().Present(who), Push: profile.Off, LogsInWith: []string{}, Operator: s.IsOperator(who),
 	}
 	m.Bot = record.CountsAsBot(s, who)
-	switch person, _ := s.People().Get(who); {
+	switch person, _ := s.Users().Get(who); {
 	case m.Connected:
 		m.LastLogin = timestamp(s.Clock())
 	case len(s.Rooms().Of(who)) > 0: // a user is in a room from the first login on

@@ -185,7 +185,7 @@ func (r Reader) isOrphanedConversation(st *fsm.State, place string) bool {
 	if other == r.Who {
 		other = one
 	}
-	_, known := st.People().Get(other)
+	_, known := st.Users().Get(other)
 	return private && !known
 }
 

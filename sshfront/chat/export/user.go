@@ -48,7 +48,7 @@ type membershipRecord struct {
 
 // newUserRecord copies the data that the state holds about a user. It returns false if the user is unknown.
 func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
-	row, known := s.People().Get(who)
+	row, known := s.Users().Get(who)
 	own := s.Profiles().Of(who)
 	away, _ := s.Away(who)
 	p := userRecord{

@@ -87,7 +87,7 @@ func (c *Client) Motd() (m setting.Motd) {
 // isKnown reports whether the client's key is listed, or belongs to a user or an operator.
 func (c *Client) isKnown(st *fsm.State) bool {
 	who, _ := st.Keys().Who(c.key)
-	_, isUser := st.People().Get(who)
+	_, isUser := st.Users().Get(who)
 	_, listed := st.Listing(c.key)
 	return isUser || listed || st.IsOperator(who)
 }

@@ -320,7 +320,7 @@ func (c *Client) DefaultName() (name lease.Nick) {
 		if name.Key != "" {
 			return
 		}
-		p, _ := st.People().Get(c.who)
+		p, _ := st.Users().Get(c.who)
 		name = requested
 		if last, err := chat.ParseNickToClaim(st, c.who, p.Nick); err == nil && !isFallbackNick(last.Key) &&
 			(requested.Key == "" || chat.IsOwnedByOther(st, c.who, requested)) {

@@ -32,6 +32,6 @@ func DeclineReason(err error) error {
 // error, the author would send the message a second time.
 func (a *Attachment) findAnswerByIdempotencyKey(idempotencyKey string) (answer fsm.Answer, found bool) {
 	answer.Code = fsm.OK
-	a.client.host.View(func(st *fsm.State) { answer.Event, found = st.People().FindPost(a.client.who, idempotencyKey) })
+	a.client.host.View(func(st *fsm.State) { answer.Event, found = st.Users().FindPost(a.client.who, idempotencyKey) })
 	return answer, found && idempotencyKey != ""
 }

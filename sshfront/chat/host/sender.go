@@ -47,7 +47,7 @@ func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (ski
 	var remembered []people.KeyedPost
 	c := s.user.client
 	c.host.View(func(st *fsm.State) {
-		p, _ := st.People().Get(c.who)
+		p, _ := st.Users().Get(c.who)
 		remembered = p.KeyedPosts
 	})
 	s.keys = newIdempotencyKeys(s.idempotencyKey, place, remembered, ahead, complete)

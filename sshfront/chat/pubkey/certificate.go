@@ -130,7 +130,7 @@ func keepListed(st *fsm.State, pairs []Pair) (listed []Pair) {
 func keepOwned(st *fsm.State, pairs []Pair) (owned []Pair) {
 	for _, p := range pairs {
 		p.Owner, _ = st.Keys().Who(p.Key)
-		if _, ok := st.People().Get(p.Owner); ok {
+		if _, ok := st.Users().Get(p.Owner); ok {
 			owned = append(owned, p)
 		}
 	}
@@ -143,7 +143,7 @@ func judgeInnerKey(st *fsm.State, key id.Fingerprint) (wins, refused bool) {
 	if _, banned := st.ApplicableBan("", ban.Out, who); banned || IsRevoked(st, key) {
 		return false, true
 	}
-	_, isUser := st.People().Get(who)
+	_, isUser := st.Users().Get(who)
 	_, listed := st.Listing(key)
 	return valid && (isUser || listed || st.IsOperator(who)) && !st.UnlistedKey(key) && !st.Unregistered(who), false
 }

@@ -165,7 +165,7 @@ func (k Key) In(st *fsm.State) id.Fingerprint {
 		}
 	}
 	known := func(key id.Fingerprint) bool {
-		_, isUser := st.People().Get(key.Own())
+		_, isUser := st.Users().Get(key.Own())
 		_, row := st.Keys().Key(key)
 		return isUser || row
 	}

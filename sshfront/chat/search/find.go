@@ -163,7 +163,7 @@ func (f Finder) PlaceTitle(place string) string {
 		other = one
 	}
 	f.View(func(st *fsm.State) {
-		p, _ := st.People().Get(other)
+		p, _ := st.Users().Get(other)
 		place = "@" + p.Nick
 	})
 	return place

@@ -135,7 +135,7 @@ func (u User) subjectNick(e *turn.Event) string {
 	name := e.Nick
 	if name == "" {
 		u.View(func(st *fsm.State) {
-			p, _ := st.People().Get(e.Identity)
+			p, _ := st.Users().Get(e.Identity)
 			name = p.Nick
 		})
 	}

@@ -445,7 +445,7 @@ func (k *keyboard) completeWord(a line.Action) {
 	if !k.user.Named() {
 		return
 	}
-	costly := fsm.Query(k.host.View, func(st *fsm.State) bool { return st.People().Len() > maxUsersForFreeCompletion })
+	costly := fsm.Query(k.host.View, func(st *fsm.State) bool { return st.Users().Len() > maxUsersForFreeCompletion })
 	if costly && !k.user.Wait(host.CostRead, time.Now()).IsZero() {
 		k.queue.StatusHint = k.screen.Text("rate limit: Tab has completed nothing")
 		return

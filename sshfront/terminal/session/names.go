@@ -22,7 +22,7 @@ func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.Pr
 	if _, ofTeam := st.TeamName(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
 		return timeline.PreviousLogin{} // the state knows the user only from the team file
 	}
-	p, known := st.People().Get(who)
+	p, known := st.Users().Get(who)
 	sessions := st.Lease().Connections(st.Lease().Of(who))
 	if len(sessions) == 0 {
 		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: sessionRecentlyEndedByNodeLoss(st, who, key)}

@@ -202,7 +202,7 @@ func (t *Timeline) showReactions(p *displayMessage) {
 	for _, r := range p.Reactions {
 		for _, who := range r.Who {
 			t.host.View(func(st *fsm.State) {
-				person, _ := st.People().Get(who)
+				person, _ := st.Users().Get(who)
 				e.Text, e.Nick = r.Text, cmp.Or(person.Nick, "?")
 			})
 			t.screen.AddReaction(&e, p.Text)

@@ -50,7 +50,7 @@ func TestGuestNickIsReleasedOnLogout(t *testing.T) {
 	again := h.LogInGuest("carol")
 	again.WaitForText("You are a guest")
 	w.N1.View(func(st *fsm.State) {
-		if all := st.People().Guests(); len(all) != 1 {
+		if all := st.Users().Guests(); len(all) != 1 {
 			t.Errorf("remembered are %v", all)
 		}
 	})

@@ -70,7 +70,7 @@ func (w *Cluster) HasDraft(who string) (kept bool) {
 
 // HasUser reports whether the state has a record of a user.
 func (w *Cluster) HasUser(name string) (known bool) {
-	w.N1.View(func(st *fsm.State) { _, known = st.People().Get(testkey.ID(name)) })
+	w.N1.View(func(st *fsm.State) { _, known = st.Users().Get(testkey.ID(name)) })
 	return known
 }
 

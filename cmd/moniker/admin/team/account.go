@@ -180,13 +180,13 @@ func (a account) otherOwner(s *fsm.State, key id.Fingerprint) (id.Identity, bool
 // accountExists reports whether an identity has an account. An identity has an account if it has had a nickname or
 // has several keys.
 func accountExists(s *fsm.State, identity id.Identity) bool {
-	_, known := s.People().Get(identity)
+	_, known := s.Users().Get(identity)
 	first, hasKeys := s.Keys().Key(identity.First())
 	return known || (hasKeys && first.First())
 }
 
 func lastNick(s *fsm.State, identity id.Identity) string {
-	p, _ := s.People().Get(identity)
+	p, _ := s.Users().Get(identity)
 	return p.Nick
 }
 

@@ -21,7 +21,7 @@ type demand struct {
 // demands returns the most that the account can add under each limit of the whole cluster.
 func (a account) demands(s *fsm.State) []demand {
 	var users, names, entries int
-	if _, known := s.People().Get(a.identity); !known {
+	if _, known := s.Users().Get(a.identity); !known {
 		users++
 	}
 	if a.nickOwner(s) == "" {
@@ -38,9 +38,9 @@ func (a account) demands(s *fsm.State) []demand {
 		{setting.LimitAllowed, "keys on the allowlist", s.Bans().AllowedLen(), entries},
 		{setting.LimitAllNames, "nicknames", currentNames, names},
 		// existing users without a nickname are not counted, because they can be evicted
-		{setting.LimitPeople, "users", min(currentNames, s.People().Len()), users},
+		{setting.LimitPeople, "users", min(currentNames, s.Users().Len()), users},
 		{setting.LimitAllKeys, "keys", s.Keys().Len() + s.Keys().Codes(), keyRows},
-		{setting.LimitPeopleBytes, "bytes of user data", s.PeopleBytes(), (names + keyRows) * bytesPerRow},
+		{setting.LimitPeopleBytes, "bytes of user data", s.UserBytes(), (names + keyRows) * bytesPerRow},
 	}
 }
 
