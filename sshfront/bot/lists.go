@@ -154,13 +154,13 @@ func (j *requestJob) listOnlineUsers() (requestPlan, error) {
 
 // selfWhois is the whois response for one of the reader's own nicknames.
 type selfWhois struct {
-	record.Person
+	record.Whois
 	SpareNames int `json:"spare_names"`
 }
 
 func (j *requestJob) whois() (s requestPlan, err error) {
 	actor := j.actor()
-	var p record.Person
+	var p record.Whois
 	switch {
 	case j.Owner == "":
 		p, err = actor.Whois(j.Nick)

@@ -55,20 +55,20 @@ func (a Actor) Users(names []lookup.Name) []ListedUser {
 }
 
 // Whois returns the details that the actor may see about the owner of a nickname.
-func (a Actor) Whois(typed string) (p record.Person, err error) {
+func (a Actor) Whois(typed string) (p record.Whois, err error) {
 	owned, err := a.ResolveOwner(typed)
 	if err == nil {
-		a.View(func(st *fsm.State) { p = record.OfPerson(st, st.Lease().Name(owned.Key), a.Who) })
+		a.View(func(st *fsm.State) { p = record.WhoisOf(st, st.Lease().Name(owned.Key), a.Who) })
 	}
 	return p, err
 }
 
 // WhoisByIdentity returns the details that the actor may see about an identity, under its current nickname.
-func (a Actor) WhoisByIdentity(who id.Identity) (p record.Person, err error) {
+func (a Actor) WhoisByIdentity(who id.Identity) (p record.Whois, err error) {
 	a.View(func(st *fsm.State) {
 		last, _ := st.Users().Get(who)
 		if name, has := ReachableNick(st, who, last.Nick); has {
-			p = record.OfPerson(st, name, a.Who)
+			p = record.WhoisOf(st, name, a.Who)
 		} else {
 			err = newRefusal(fsm.NoSuchName, "That user has no nickname now.")
 		}

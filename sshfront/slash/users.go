@@ -217,7 +217,7 @@ func overdueRenewalAge(st *fsm.State, inc lease.Incarnation, slack id.Duration) 
 // whoisInfo holds the data that /whois shows for a nickname.
 type whoisInfo struct {
 	lease.Status
-	user        record.Person // the facts that programs get too
+	user        record.Whois // the facts that programs get too
 	now         id.Time
 	holdPeriods lease.Keep
 	present     bool
@@ -266,7 +266,7 @@ func Describe(c Call, owned lease.Status) string {
 // loadFromState fills in n from the state.
 func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	asker := c.Who
-	n.user = record.OfPerson(st, n.Status, asker)
+	n.user = record.WhoisOf(st, n.Status, asker)
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)

@@ -47,8 +47,8 @@ func CountsAsBot(st *fsm.State, who id.Identity) bool {
 	return isBot && (b.Marked || st.Profiles().Of(who).PushTopic == "")
 }
 
-// Person is the whois record of a nickname, with the details that other users may see about its owner.
-type Person struct {
+// Whois is the whois record of a nickname, with the details that other users may see about its owner.
+type Whois struct {
 	User
 	State      string   `json:"state"` // "held", "grace" or "reserved"
 	Registered bool     `json:"registered"`
@@ -74,9 +74,9 @@ func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 	return max(0, n.Until.Sub(st.Time()).Milliseconds())
 }
 
-// OfPerson returns the whois record of an owned nickname, limited to what the reader may see.
-func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
-	p := Person{
+// WhoisOf returns the whois record of an owned nickname, limited to what the reader may see.
+func WhoisOf(st *fsm.State, n lease.Status, reader id.Identity) Whois {
+	p := Whois{
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
 		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: lookup.IsLockedOut(st, n.Owner),
 	}
