@@ -50,8 +50,8 @@ func ParseNickToClaim(st *fsm.State, who id.Identity, typed string) (lease.Nick,
 // who already owns the nickname keeps the old skeletons if the new skeletons would conflict with another user's
 // nickname. For any other user, the function selects the version of the skeletons that matches an existing look-alike
 // or a blocked nickname, so that the state machine detects the conflict.
-func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
-	taken := func(n nick.Name) bool {
+func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Nickname) lease.Nick {
+	taken := func(n nick.Nickname) bool {
 		_, is := st.Lease().Conflict(lease.Nick(n), who)
 		return is
 	}
@@ -79,7 +79,7 @@ func IsOwnedByOther(st *fsm.State, who id.Identity, n lease.Nick) bool {
 
 // parseName parses a nickname or room name. If the name contains a newline, as a pasted name may, the error says "a
 // line break" instead of showing the code point.
-func parseName(typed string) (nick.Name, error) {
+func parseName(typed string) (nick.Nickname, error) {
 	n, err := nick.Parse(typed)
 	if e, ok := err.(*nick.Error); ok && e.About == "U+000A" {
 		err = lang.New(e.Format, lang.New("A line break"))
@@ -112,7 +112,7 @@ func ParseRoom(typed string) (string, error) {
 	return "", lang.New("That is too long for the name of a room.")
 }
 
-func parseRoom(typed string) (nick.Name, error) { return parseName(strings.TrimPrefix(typed, "#")) }
+func parseRoom(typed string) (nick.Nickname, error) { return parseName(strings.TrimPrefix(typed, "#")) }
 
 // ReachableNick returns a nickname at which an identity can be reached. It returns lastKnown if the identity still
 // owns that nickname. Otherwise it prefers a nickname that is in use to the identity's other nicknames.

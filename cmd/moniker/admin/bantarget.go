@@ -21,7 +21,7 @@ import (
 type targetArg struct {
 	key     pubkey.Key
 	network netip.Prefix
-	name    nick.Name
+	name    nick.Nickname
 }
 
 // parseBanArg parses the WHO argument of a ban or mute command. An argument that is valid both as an address and as a

@@ -146,7 +146,7 @@ func roleName(r member.Role) string {
 }
 
 // parseNick parses a nickname. If the nickname is invalid, the error explains why.
-func parseNick(arg string) (nick.Name, error) {
+func parseNick(arg string) (nick.Nickname, error) {
 	n, err := nick.Parse(arg)
 	if err != nil {
 		return n, cli.Failf("", "%s", err)

@@ -208,7 +208,7 @@ func ownerLogEntryToJSON(e ownerlog.Entry) eventJSON {
 
 // nickLookup is the result of looking up a nickname given by an operator.
 type nickLookup struct {
-	requested nick.Name
+	requested nick.Nickname
 	lease.Status
 	lastOwner id.Identity // the current owner, or else the most recent owner; empty if unknown
 	lastNick  string      // the nickname as lastOwner spelled it
@@ -217,7 +217,7 @@ type nickLookup struct {
 
 // lookupNick looks up a nickname given by an operator. A lookalike nickname is reported but never matched, because it
 // belongs to another user.
-func lookupNick(s *fsm.State, requested nick.Name) nickLookup {
+func lookupNick(s *fsm.State, requested nick.Nickname) nickLookup {
 	owned, _ := lookup.Owner(s, lease.Nick(requested))
 	last, _ := lookup.LastOwner(s, requested.Key)
 	if owned.Key == requested.Key {

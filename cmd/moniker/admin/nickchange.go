@@ -96,7 +96,7 @@ func (c *call) runNickRename(cmd *cobra.Command, args []string) error {
 	var conflict lease.Status
 	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, from)
-		to = nick.Name(chat.WithCompatibleSkeletons(s, before.Owner, to))
+		to = nick.Nickname(chat.WithCompatibleSkeletons(s, before.Owner, to))
 		conflict, _ = s.Lease().Conflict(lease.Nick(to), before.Owner)
 	}); err != nil {
 		return err
@@ -158,7 +158,7 @@ func (c *call) runNickReserve(cmd *cobra.Command, args []string) error {
 		ends = describeRegistrationExpiry(s, n.Key)
 		owner = key.In(s).Own()
 		person, _ := s.Keys().Who(owner.First())
-		n = nick.Name(chat.WithCompatibleSkeletons(s, person, n))
+		n = nick.Nickname(chat.WithCompatibleSkeletons(s, person, n))
 		conflict, _ = s.Lease().Conflict(lease.Nick(n), person)
 	}); err != nil {
 		return err

@@ -51,7 +51,7 @@ const teamNickHelp = "\nFor a member of the team, give the nickname in place of 
 // parseOperatorOperand returns a key of each member if all arguments are nicknames of the team, and otherwise the keys
 // that the arguments give. A word that can name a key or a file is not a nickname.
 func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey.Key, error) {
-	var names []nick.Name
+	var names []nick.Nickname
 	for _, word := range args {
 		name, err := parseNick(word)
 		if path, isFile := FileIn(Keys, word); err == nil && path != "" && !isFile {

@@ -110,7 +110,7 @@ type watcher struct {
 
 // start parses the nickname filter, positions the cursor after the newest event and authorizes the caller.
 func (w *watcher) start(nicks []string) error {
-	var wanted []nick.Name
+	var wanted []nick.Nickname
 	for _, t := range nicks {
 		n, err := parseNick(t)
 		if err != nil {

@@ -16,7 +16,7 @@ func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	if owned, found := OwnerWithoutLegacyLookAlikes(st, n); found {
 		return owned, true
 	}
-	for variant := range nick.Variants(nick.Name(n)) {
+	for variant := range nick.Variants(nick.Nickname(n)) {
 		if owned, found := st.Lease().Conflict(lease.Nick(variant), ""); found {
 			return owned, true
 		}

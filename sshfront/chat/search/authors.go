@@ -14,13 +14,13 @@ import (
 
 // authorFilter matches messages against the from: filters of a query.
 type authorFilter struct {
-	owners []id.Identity // current owners of the nicknames
-	folded []string      // folded form of every nickname in the filters
-	exact  []nick.Name   // nicknames that have or had an owner, which match exactly (Jose does not match José)
-	loose  []string      // nicknames without a known owner, folded so that they match any spelling
+	owners []id.Identity   // current owners of the nicknames
+	folded []string        // folded form of every nickname in the filters
+	exact  []nick.Nickname // nicknames that have or had an owner, which match exactly (Jose does not match José)
+	loose  []string        // nicknames without a known owner, folded so that they match any spelling
 }
 
-func (f Finder) newAuthorFilter(names []nick.Name) (a authorFilter) {
+func (f Finder) newAuthorFilter(names []nick.Nickname) (a authorFilter) {
 	for _, n := range names {
 		folded := match.Fold(n.Display)
 		a.folded = append(a.folded, folded)
@@ -55,5 +55,5 @@ func (a *authorFilter) matches(m *history.Message) bool {
 		return true
 	}
 	used, _ := nick.Parse(m.Nick)
-	return slices.ContainsFunc(a.exact, func(n nick.Name) bool { return nick.Alike(n, used) })
+	return slices.ContainsFunc(a.exact, func(n nick.Nickname) bool { return nick.Alike(n, used) })
 }

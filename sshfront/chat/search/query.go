@@ -37,8 +37,8 @@ const (
 
 // Query is a parsed search query.
 type Query struct {
-	Terms  []string    // folded words and phrases, all of which must occur in the text
-	From   []nick.Name // current or former nicknames of the author; empty matches any author
+	Terms  []string        // folded words and phrases, all of which must occur in the text
+	From   []nick.Nickname // current or former nicknames of the author; empty matches any author
 	Period Period
 
 	// Places lists the rooms and conversations to search. Nil means all of the user's places.

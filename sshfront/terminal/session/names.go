@@ -80,7 +80,7 @@ func suggestNick(st *fsm.State, who id.Identity, wanted lease.Nick) (name string
 	case wanted.Key == "":
 		return "", false
 	}
-	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
+	n, ok := nick.Suggest(nick.Nickname(wanted), func(n nick.Nickname) bool {
 		_, taken := st.Lease().Conflict(chat.WithCompatibleSkeletons(st, who, n), who)
 		return taken
 	})

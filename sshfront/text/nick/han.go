@@ -67,7 +67,7 @@ func lookupHanForm(table func() []hanPair, r rune) rune {
 // Unfolded returns n with its skeletons (the forms used to detect look-alikes) computed by the rules of release
 // 0.2.0. That release treats variants such as 靑 and 青 as different characters. The result matches the skeletons
 // that 0.2.0 has stored.
-func Unfolded(n Name) Name {
+func Unfolded(n Nickname) Nickname {
 	n.Skeletons = computeSkeletons(n.Display, n.Key, unfoldedSkeleton)
 	return n
 }
@@ -78,8 +78,8 @@ const maxVariants = 1024
 // Variants yields the forms of n that must be checked to find look-alike nicknames stored by release 0.2.0. It yields
 // n, then Unfolded(n) if that differs, and then a copy of n for each variant spelling of its skeletons. If n has no
 // Chinese characters with variants, it yields only n.
-func Variants(n Name) iter.Seq[Name] {
-	return func(yield func(Name) bool) {
+func Variants(n Nickname) iter.Seq[Nickname] {
+	return func(yield func(Nickname) bool) {
 		if !yield(n) {
 			return
 		}

@@ -176,7 +176,7 @@ func TestInvisibleMarksDoNotMakeNamesDifferent(t *testing.T) {
 // forEachAllowedRune calls yield for each character allowed in nicknames, together with a nickname that contains it.
 // A character that cannot start a nickname is placed after a suitable letter. Han and Hangul characters are only
 // sampled.
-func forEachAllowedRune(yield func(r rune, n Name)) {
+func forEachAllowedRune(yield func(r rune, n Nickname)) {
 	some := map[*unicode.RangeTable]string{} // one sample letter per script
 	for r := range rune(0x3100) {
 		if of := recommendedScript(r); of != nil && unicode.Is(unicode.Lo, r) && isAllowedRune(r) {
@@ -199,7 +199,7 @@ func forEachAllowedRune(yield func(r rune, n Name)) {
 // No allowed letter may look like punctuation, except for a few that real words require.
 func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 	const needed = "\u0903\u0A83-_.ײיくノ丶丿\U00021FE8٠۰ƁƇƊƓƘƠơƤƬƳҐґð\u05F1"
-	forEachAllowedRune(func(r rune, n Name) {
+	forEachAllowedRune(func(r rune, n Nickname) {
 		look := skeleton(norm.NFC.String(width.Fold.String(string(r))))
 		sign := func(c rune) bool { return !unicode.In(c, unicode.L, unicode.M, unicode.Nd) }
 		if strings.ContainsFunc(look, sign) && !strings.ContainsAny(norm.NFKD.String(string(r)), needed) {
@@ -213,7 +213,7 @@ func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 // change this package to restore the old results.
 func TestAllowedLettersAndTheirCanonicalFormsDoNotChange(t *testing.T) {
 	h, unfolded, letters := crc32.NewIEEE(), crc32.NewIEEE(), 0
-	forEachAllowedRune(func(r rune, n Name) {
+	forEachAllowedRune(func(r rune, n Nickname) {
 		letters++
 		fmt.Fprintf(h, "%x %q\n", r, n)
 		fmt.Fprintf(unfolded, "%x %q\n", r, Unfolded(n))

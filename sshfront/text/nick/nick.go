@@ -1,5 +1,5 @@
 // Package nick converts a typed nickname into the canonical forms that the state machine compares. It holds all
-// Unicode rules for nicknames. The same input gives the same Name with every Go version that can build this package.
+// Unicode rules for nicknames. The same input gives the same Nickname with every Go version that can build this package.
 // To guarantee this, only Unicode 15.0 characters are allowed, the confusables table has a fixed version, and a test
 // pins all characters and their forms.
 //
@@ -28,7 +28,7 @@ const (
 	// MaxLetters is the maximum number of letters, digits and separators (- _ .) in a nickname. Combining marks do
 	// not count.
 	MaxLetters = 24
-	// MaxBytes is the maximum length of Name.Display and Name.Key. MaxSkeletonBytes is the maximum length of each
+	// MaxBytes is the maximum length of Nickname.Display and Nickname.Key. MaxSkeletonBytes is the maximum length of each
 	// skeleton.
 	MaxBytes         = 128
 	MaxSkeletonBytes = 512
@@ -39,8 +39,8 @@ const (
 	unicodeVersion = "15.0.0"
 )
 
-// Name holds the display form of a nickname and the forms used to compare it.
-type Name struct {
+// Nickname holds the display form of a nickname and the forms used to compare it.
+type Nickname struct {
 	Display   string    // as typed, in composed form (NFC) and normal width
 	Key       string    // PRECIS UsernameCaseMapped form; two nicknames are the same if their keys are equal
 	Skeletons [2]string // forms in which look-alike nicknames compare equal; the first is computed from the Display field, and the second from the case-folded Key field (ς becomes σ, ß becomes ss)
@@ -48,7 +48,7 @@ type Name struct {
 
 // Alike reports whether a and b are the same nickname or look the same. That is the case if their keys are equal or
 // they share a skeleton.
-func Alike(a, b Name) bool {
+func Alike(a, b Nickname) bool {
 	if a.Key == b.Key {
 		return true
 	}
@@ -62,29 +62,29 @@ func Alike(a, b Name) bool {
 
 // Parse validates a nickname and computes its canonical forms. Errors are user-facing. For any result n,
 // Parse(n.Display) returns n, and Parse(n.Key).Key equals n.Key. Parse is safe for concurrent use.
-func Parse(s string) (Name, error) {
+func Parse(s string) (Nickname, error) {
 	if len(s) > maxInput {
-		return Name{}, errWithSyntaxHint(lang.New("That nickname is too long."))
+		return Nickname{}, errWithSyntaxHint(lang.New("That nickname is too long."))
 	}
 	display, err := normalize(s)
 	if err != nil {
-		return Name{}, err
+		return Nickname{}, err
 	}
 	decomposed := decomposeVowels(display)
 	key, err := precis.UsernameCaseMapped.String(decomposed)
 	if err != nil {
-		return Name{}, explainPRECISFailure(decomposed)
+		return Nickname{}, explainPRECISFailure(decomposed)
 	}
 	again, err := normalize(key)
 	if err != nil {
-		return Name{}, err
+		return Nickname{}, err
 	}
 	if twice, err := precis.UsernameCaseMapped.String(again); err != nil || twice != key {
-		return Name{}, explainPRECISFailure(decomposed)
+		return Nickname{}, explainPRECISFailure(decomposed)
 	}
-	n := Name{Display: display, Key: key, Skeletons: computeSkeletons(display, key, skeleton)}
+	n := Nickname{Display: display, Key: key, Skeletons: computeSkeletons(display, key, skeleton)}
 	if max(len(n.Skeletons[0]), len(n.Skeletons[1])) > MaxSkeletonBytes {
-		return Name{}, errTooLong(display)
+		return Nickname{}, errTooLong(display)
 	}
 	return n, nil
 }
@@ -296,7 +296,7 @@ func isRightToLeft(r rune) bool {
 
 // Reserved reports whether n is, or looks like, a reserved nickname such as "admin" that could be used to impersonate
 // the service.
-func Reserved(n Name) bool {
+func Reserved(n Nickname) bool {
 	return isReservedSkeleton(n.Skeletons[0]) || isReservedSkeleton(n.Skeletons[1])
 }
 
@@ -318,7 +318,7 @@ const maxSuggestions = 98 // maximum number of numeric suffixes to try
 // Suggest returns the first of name2, name3, ... that is valid, not reserved, not taken, and
 // does not look like name. If name ends in a small number, the count continues from there. A
 // name that is too long for the number is shortened. Suggest returns false if all are taken.
-func Suggest(name Name, taken func(Name) bool) (Name, bool) {
+func Suggest(name Nickname, taken func(Nickname) bool) (Nickname, bool) {
 	base, from := splitNumericSuffix(name.Display)
 	for i := from; i < from+maxSuggestions; i++ {
 		suffix := fmt.Sprint(i)
@@ -327,7 +327,7 @@ func Suggest(name Name, taken func(Name) bool) (Name, bool) {
 			return n, true
 		}
 	}
-	return Name{}, false
+	return Nickname{}, false
 }
 
 // splitNumericSuffix splits a trailing number from 2 to 99 off the nickname s. It returns the rest of s and the first

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func mustParse(t testing.TB, s string) Name {
+func mustParse(t testing.TB, s string) Nickname {
 	t.Helper()
 	n, err := Parse(s)
 	if err != nil {
@@ -133,17 +133,17 @@ func TestSuggestIncrementsNumericSuffix(t *testing.T) {
 		{long, strings.Repeat("a", MaxLetters-2) + "2"}, {strings.Repeat("界", MaxLetters), strings.Repeat("界", MaxLetters-1) + "2"}, {"אלון", "אלון2"},
 		{strings.Repeat("0", MaxLetters-1) + "2", strings.Repeat("0", MaxLetters-1) + "3"}, // the suffix 2 is skipped, because shortening the nickname and appending 2 would reproduce the original
 	} {
-		n, ok := Suggest(mustParse(t, c.name), func(Name) bool { return false })
+		n, ok := Suggest(mustParse(t, c.name), func(Nickname) bool { return false })
 		if !ok || n.Display != c.want {
 			t.Errorf("%s: %q %v, want %q", c.name, n.Display, ok, c.want)
 		}
 	}
-	n, ok := Suggest(mustParse(t, "alice"), func(n Name) bool { return len(n.Key) == len("alice2") })
+	n, ok := Suggest(mustParse(t, "alice"), func(n Nickname) bool { return len(n.Key) == len("alice2") })
 	if !ok || n.Display != "alice10" {
 		t.Errorf("alice2 to alice9 are taken: %q %v", n.Display, ok)
 	}
 	tries := 0
-	if n, ok := Suggest(mustParse(t, "alice"), func(Name) bool { tries++; return true }); ok || tries > 100 {
+	if n, ok := Suggest(mustParse(t, "alice"), func(Nickname) bool { tries++; return true }); ok || tries > 100 {
 		t.Errorf("all taken: %q after %d tries", n.Display, tries)
 	}
 }
@@ -166,7 +166,7 @@ func TestParseIsSafeForConcurrentUse(t *testing.T) {
 func checkParseInvariants(t interface{ Fatalf(string, ...any) }, s string) {
 	n, err := Parse(s)
 	if err != nil {
-		if n != (Name{}) || !utf8.ValidString(err.Error()) || len(err.Error()) > 200 {
+		if n != (Nickname{}) || !utf8.ValidString(err.Error()) || len(err.Error()) > 200 {
 			t.Fatalf("Parse(%q) = %+v, %v", s, n, err)
 		}
 		return
@@ -180,7 +180,7 @@ func checkParseInvariants(t interface{ Fatalf(string, ...any) }, s string) {
 	if len(n.Display) > MaxBytes || len(n.Key) > MaxBytes || len(n.Key) == 0 || max(len(n.Skeletons[0]), len(n.Skeletons[1])) > MaxSkeletonBytes {
 		t.Fatalf("Parse(%q) = %+v is out of bounds", s, n)
 	}
-	if m, ok := Suggest(n, func(Name) bool { return false }); ok && (len(m.Display) > MaxBytes || m.Key == n.Key) {
+	if m, ok := Suggest(n, func(Nickname) bool { return false }); ok && (len(m.Display) > MaxBytes || m.Key == n.Key) {
 		t.Fatalf("Suggest(%q) = %+v", s, m)
 	}
 }

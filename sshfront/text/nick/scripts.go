@@ -10,7 +10,7 @@ import (
 // CheckScripts returns an error if n mixes scripts that no language uses together, because their letters could be
 // confused. It allows the combinations that UTS 39 calls highly restrictive: Latin with Japanese, Chinese or Korean.
 // Parse does not enforce this rule, because existing nicknames may predate it.
-func CheckScripts(n Name) error {
+func CheckScripts(n Nickname) error {
 	first := map[*unicode.RangeTable]rune{} // first letter seen of each script
 	for _, r := range n.Display {
 		runeScript := recommendedScript(r)

@@ -56,7 +56,7 @@ func TestSimplifiedAndTraditionalFormsAreAlike(t *testing.T) {
 func TestVariantsOfOneCharacterAreAlike(t *testing.T) {
 	for pair := range strings.FieldsSeq("青靑 清淸 真眞 教敎 高髙 崎﨑 德徳 峰峯 群羣 绿緑 綠緑 颜顔 慎愼 吉𠮷 妹妺 黄黃") {
 		a, b := mustParse(t, "小"+string([]rune(pair)[0])), mustParse(t, "小"+string([]rune(pair)[1]))
-		if !Alike(a, b) || !slices.ContainsFunc(slices.Collect(Variants(a)), func(v Name) bool { return v.Skeletons[0] == Unfolded(b).Skeletons[0] }) {
+		if !Alike(a, b) || !slices.ContainsFunc(slices.Collect(Variants(a)), func(v Nickname) bool { return v.Skeletons[0] == Unfolded(b).Skeletons[0] }) {
 			t.Errorf("%+v and %+v differ", a, b)
 		}
 	}

@@ -44,7 +44,7 @@ func findAccounts(s *fsm.State, users []*User) []account {
 	for _, c := range claims {
 		if c.by.identity == "" && !taken[c.identity] {
 			c.by.identity, taken[c.identity] = c.identity, true
-			c.by.name = chat.WithCompatibleSkeletons(s, c.identity, nick.Name(c.by.name))
+			c.by.name = chat.WithCompatibleSkeletons(s, c.identity, nick.Nickname(c.by.name))
 		}
 	}
 	return all

@@ -15,7 +15,7 @@ import (
 
 // User is a nickname from the team file together with its usable keys, without duplicates.
 type User struct {
-	Name    nick.Name
+	Name    nick.Nickname
 	Keys    []pubkey.NamedKey // may be empty
 	Skipped []*pubkey.Error   // the lines that are understood, but can admit nobody
 }

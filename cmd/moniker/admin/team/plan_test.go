@@ -39,7 +39,7 @@ func newTestCluster(t *testing.T) testCluster {
 	return c
 }
 
-func (c testCluster) nick(typed string) nick.Name {
+func (c testCluster) nick(typed string) nick.Nickname {
 	name, err := nick.Parse(typed)
 	if err != nil {
 		c.t.Fatal(err)
