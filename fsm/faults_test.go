@@ -461,7 +461,7 @@ func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
 	slices.Reverse(names)
 	e.Uint(uint64(len(names)))
 	for _, n := range names {
-		n.Name.Serialize(e.Coder())
+		n.Ownership.Serialize(e.Coder())
 	}
 	bodies[table.Names-1] = e.Bytes()
 	return bodies

@@ -69,7 +69,7 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 		s, _ := t.sessions.Get(old.Live[0])
 		return t.changeSpelling(tn, s, to, turn.Moved, by)
 	}
-	if n := old.Name; n.Registered {
+	if n := old.Ownership; n.Registered {
 		n.Registered = false
 		t.putName(tn, n)
 	}
@@ -87,7 +87,7 @@ func (t *Table) Rename(tn *turn.Turn, old Status, to Nick, keep Keep, by id.Iden
 // release has computed. The caller must have checked the new skeletons for conflicts with Table.Conflict.
 func (t *Table) Compare(tn *turn.Turn, to Nick) {
 	r, ok := t.names.Get(to.Key)
-	if n := r.Name; ok && n.Display == to.Display && n.Skeletons != to.Skeletons {
+	if n := r.Ownership; ok && n.Display == to.Display && n.Skeletons != to.Skeletons {
 		t.ix.removeName(n)
 		n.Nick = to
 		t.ix.addName(n)
@@ -99,7 +99,7 @@ func (t *Table) Compare(tn *turn.Turn, to Nick) {
 // checked the new skeletons for conflicts with Table.Conflict.
 func (t *Table) changeSpelling(tn *turn.Turn, s Session, to Nick, reason turn.Cause, by id.Identity) (id.Token, id.Event) {
 	r, _ := t.names.Get(to.Key)
-	n := r.Name
+	n := r.Ownership
 	if n.Nick == to {
 		return n.Token, id.Event{}
 	}
@@ -122,10 +122,10 @@ func (t *Table) claimNick(tn *turn.Turn, claim Attachment, kind turn.Kind, grant
 		Node: t.sessionNode(claim.Session), Key: claim.Nick.Key,
 	}
 	r, ok := t.names.Get(claim.Nick.Key)
-	n := r.Name
+	n := r.Ownership
 	switch {
 	case !ok:
-		n = t.grantFencingToken(tn, Name{Nick: claim.Nick, Owner: claim.Identity})
+		n = t.grantFencingToken(tn, Ownership{Nick: claim.Nick, Owner: claim.Identity})
 		e.Kind, e.Cause = turn.Granted, grantReason
 	case n.ReservedUntil > 0:
 		n = t.grantFencingToken(tn, n)
@@ -151,7 +151,7 @@ func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Cause, by id.Identi
 	if !ok {
 		return id.Event{}, false
 	}
-	n := t.pruneEndedSessions(tn, r.Name)
+	n := t.pruneEndedSessions(tn, r.Ownership)
 	e := turn.Event{Cause: reason, Identity: n.Owner, Key: key, Nick: n.Display, Token: n.Token, By: by}
 	for _, sid := range n.Sessions {
 		s, _ := t.sessions.Get(sid)
@@ -173,7 +173,7 @@ func (t *Table) Expel(tn *turn.Turn, key string, reason turn.Cause, by id.Identi
 }
 
 // grantFencingToken returns n with a new fencing token and without a reservation.
-func (t *Table) grantFencingToken(tn *turn.Turn, n Name) Name {
+func (t *Table) grantFencingToken(tn *turn.Turn, n Ownership) Ownership {
 	t.lastToken++
 	n.Token = t.lastToken
 	n.Since = tn.Now
@@ -231,7 +231,7 @@ func (t *Table) Kick(tn *turn.Turn, s Session, keep Keep, reason turn.Cause, by 
 // period, is reserved, or becomes free. A guest's nickname never gets a grace period.
 func (t *Table) releaseClaim(tn *turn.Turn, s Session, opts releaseOptions) id.Event {
 	r, _ := t.names.Get(s.Nick)
-	n := r.Name
+	n := r.Ownership
 	opts.skipGrace = opts.skipGrace || n.Owner.Guest()
 	n.Sessions = removeSorted(n.Sessions, s.ID, id.Session.Compare)
 	e := turn.Event{
@@ -270,7 +270,7 @@ func (t *Table) releaseClaim(tn *turn.Turn, s Session, opts releaseOptions) id.E
 
 // pruneEndedSessions removes the sessions of ended incarnations from a nickname without waiting for Tick. It extends
 // GraceUntil to cover the grace periods of those sessions. The caller must store the returned row.
-func (t *Table) pruneEndedSessions(tn *turn.Turn, n Name) Name {
+func (t *Table) pruneEndedSessions(tn *turn.Turn, n Ownership) Ownership {
 	for _, sid := range n.Sessions {
 		inc, _ := t.incarnations.Get(sid.Incarnation)
 		if !inc.Ended {

@@ -28,9 +28,9 @@ func (t *Table) Regrant(tn *turn.Turn, names []Status, keep Keep) {
 		if n.ReservedUntil > 0 {
 			n.ReservedUntil = max(n.ReservedUntil, tn.Now.Add(keep.Reserved))
 		} else {
-			n.Name = t.grantFencingToken(tn, n.Name)
+			n.Ownership = t.grantFencingToken(tn, n.Ownership)
 			n.GraceUntil = max(n.GraceUntil, tn.Now.Add(keep.Grace))
 		}
-		t.putName(tn, n.Name)
+		t.putName(tn, n.Ownership)
 	}
 }

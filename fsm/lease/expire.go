@@ -75,7 +75,7 @@ func (t *Table) expireNicks(tn *turn.Turn, keep Keep, budget int) int {
 		if r.ReservedUntil > 0 {
 			e.Cause = turn.Unused
 		}
-		if n := r.Name; n.Registered && n.ReservedUntil == 0 {
+		if n := r.Ownership; n.Registered && n.ReservedUntil == 0 {
 			e.Kind = turn.Reserved
 			n.ReservedUntil = tn.Now.Add(keep.Reserved)
 			t.putName(tn, n)

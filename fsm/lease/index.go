@@ -48,7 +48,7 @@ func (t *Table) rebuildIndex() {
 		t.ix.addSession(s)
 	}
 	for r := range scan.All(t.names.Shard) {
-		t.ix.addName(r.Name)
+		t.ix.addName(r.Ownership)
 	}
 	for _, i := range t.incarnations.Sorted() {
 		if i.Ended {
@@ -94,14 +94,14 @@ func (x *index) guestSessions(inc id.Incarnation) (all []id.Session) {
 	return all
 }
 
-func (x *index) addName(n Name) {
+func (x *index) addName(n Ownership) {
 	x.namesByOwner[n.Owner] = insertSorted(x.namesByOwner[n.Owner], n.Nick.Key, cmp.Compare[string])
 	for _, sk := range n.Skeletons {
 		x.bySkeleton[sk] = insertSorted(x.bySkeleton[sk], n.Nick.Key, cmp.Compare[string])
 	}
 }
 
-func (x *index) removeName(n Name) {
+func (x *index) removeName(n Ownership) {
 	if rest := removeSorted(x.namesByOwner[n.Owner], n.Nick.Key, cmp.Compare[string]); len(rest) > 0 {
 		x.namesByOwner[n.Owner] = rest
 	} else {
@@ -150,7 +150,7 @@ func removeSorted[T any](list []T, v T, compare func(a, b T) int) []T {
 
 // updateExpiry schedules the expiry of a nickname's grace period or reservation. It cancels the expiry if the
 // nickname has sessions or is a reserved team nickname.
-func (x *index) updateExpiry(n Name) {
+func (x *index) updateExpiry(n Ownership) {
 	if len(n.Sessions) > 0 || (n.Team && n.ReservedUntil > 0) {
 		x.expiries.Delete(n.Nick.Key)
 	} else {

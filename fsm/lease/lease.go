@@ -123,7 +123,7 @@ const (
 
 // Status is a nickname's record together with its current state.
 type Status struct {
-	Name
+	Ownership
 	State State
 	Until id.Time      // earliest time at which the lease, grace period or reservation expires
 	Live  []id.Session // the live sessions
@@ -135,13 +135,13 @@ func (t *Table) Name(key string) Status {
 	if !ok {
 		return Status{}
 	}
-	return t.status(r.Name)
+	return t.status(r.Ownership)
 }
 
 // Row returns the stored record of a nickname, or the zero value if there is none. It is faster than Name.
-func (t *Table) Row(key string) Name {
+func (t *Table) Row(key string) Ownership {
 	r, _ := t.names.Get(key)
-	return r.Name
+	return r.Ownership
 }
 
 // Groups is the number of shards into which nicknames and sessions are divided. Listing all of them in order is slow,
@@ -154,7 +154,7 @@ func (t *Table) NamesIn(group int) (all []Status) {
 		if all == nil {
 			all = make([]Status, 0, t.names.Len()/Groups*9/8) // few shards are an eighth above the average
 		}
-		all = append(all, t.status(r.Name))
+		all = append(all, t.status(r.Ownership))
 	}
 	return all
 }
@@ -174,13 +174,13 @@ func (t *Table) Names() []Status {
 	rows := t.names.Sorted()
 	all := make([]Status, len(rows))
 	for i, r := range rows {
-		all[i] = t.status(r.Name)
+		all[i] = t.status(r.Ownership)
 	}
 	return all
 }
 
-func (t *Table) status(n Name) Status {
-	s := Status{Name: n, State: Grace, Until: n.GraceUntil}
+func (t *Table) status(n Ownership) Status {
+	s := Status{Ownership: n, State: Grace, Until: n.GraceUntil}
 	if n.ReservedUntil > 0 {
 		s.State, s.Until = Reserved, n.ReservedUntil
 	}
@@ -242,7 +242,7 @@ func (t *Table) deleteSession(tn *turn.Turn, s Session) {
 	tn.Journal.Delete(table.Sessions, s.ID.Short())
 }
 
-func (t *Table) putName(tn *turn.Turn, n Name) {
+func (t *Table) putName(tn *turn.Turn, n Ownership) {
 	if !t.names.Has(n.Nick.Key) {
 		t.ix.addName(n)
 	}
@@ -251,7 +251,7 @@ func (t *Table) putName(tn *turn.Turn, n Name) {
 	n.Serialize(tn.Journal.Put(table.Names))
 }
 
-func (t *Table) deleteName(tn *turn.Turn, n Name) {
+func (t *Table) deleteName(tn *turn.Turn, n Ownership) {
 	t.ix.removeName(n)
 	t.names.Delete(n.Nick.Key)
 	t.ix.expiries.Delete(n.Nick.Key)

@@ -10,7 +10,7 @@ import (
 // the acting operator, or empty if the owner acted. Register returns false if the nickname is free.
 func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id.Event, bool) {
 	r, ok := t.names.Get(key)
-	n := r.Name
+	n := r.Ownership
 	if !ok || n.Registered == on {
 		return id.Event{}, ok
 	}
@@ -32,7 +32,7 @@ func (t *Table) Register(tn *turn.Turn, key string, on bool, by id.Identity) (id
 // Reserve registers and reserves a free nickname for an identity, with a new fencing token. The identity need not be
 // online.
 func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by id.Identity) id.Event {
-	row := t.grantFencingToken(tn, Name{Nick: n, Owner: owner, Registered: true})
+	row := t.grantFencingToken(tn, Ownership{Nick: n, Owner: owner, Registered: true})
 	row.GraceUntil, row.ReservedUntil = tn.Now, tn.Now.Add(keep.Reserved)
 	t.putName(tn, row)
 	return tn.Emit(turn.Event{
@@ -48,14 +48,14 @@ func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 	if r.ReservedUntil > 0 {
 		r.ReservedUntil = tn.Now.Add(keep.Reserved)
 	}
-	t.putName(tn, r.Name)
+	t.putName(tn, r.Ownership)
 	r.serializeTeamFlag(tn.Journal.Put(table.TeamNames))
 }
 
 // Team returns the nicknames that have the Team flag, sorted by key. It scans all nicknames.
-func (t *Table) Team() (all []Name) {
+func (t *Table) Team() (all []Ownership) {
 	for _, r := range t.names.Where(func(r nameRow) bool { return r.Team }) {
-		all = append(all, r.Name)
+		all = append(all, r.Ownership)
 	}
 	return all
 }

@@ -132,8 +132,8 @@ func (n Nick) Valid() bool {
 	return n.Display != "" && n.Key != "" && n.Skeletons[0] != "" && n.Skeletons[1] != ""
 }
 
-// Name is the ownership record of a nickname, including its owner and fencing token.
-type Name struct {
+// Ownership is the ownership record of a nickname, including its owner and fencing token.
+type Ownership struct {
 	Nick
 	Owner      id.Identity
 	Token      id.Token
@@ -154,7 +154,7 @@ func (n nameRow) cost() int {
 }
 
 // expiresAt returns when the reservation or grace period of a nickname without sessions expires.
-func (n Name) expiresAt() id.Time {
+func (n Ownership) expiresAt() id.Time {
 	if n.ReservedUntil > 0 {
 		return n.ReservedUntil
 	}
@@ -162,7 +162,7 @@ func (n Name) expiresAt() id.Time {
 }
 
 // Serialize implements wire.Serializable.
-func (n *Name) Serialize(x *wire.Coder) {
+func (n *Ownership) Serialize(x *wire.Coder) {
 	n.Nick.Serialize(x)
 	wire.String(x, &n.Owner, MaxIdentity)
 	wire.Uint(x, &n.Token)
@@ -176,7 +176,7 @@ func (n *Name) Serialize(x *wire.Coder) {
 
 // nameRow wraps Name to add the Key method that a table row needs. Name cannot have this method, because it already
 // has a Key field.
-type nameRow struct{ Name }
+type nameRow struct{ Ownership }
 
 // Key returns the nickname's key.
-func (r nameRow) Key() string { return r.Name.Nick.Key }
+func (r nameRow) Key() string { return r.Ownership.Nick.Key }

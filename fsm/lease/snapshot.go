@@ -14,7 +14,7 @@ import (
 
 // Parts returns the table's snapshot sections.
 func (t *Table) Parts() []table.Part {
-	updateExpiry := func(r nameRow) { t.ix.updateExpiry(r.Name) }
+	updateExpiry := func(r nameRow) { t.ix.updateExpiry(r.Ownership) }
 	incarnations := table.RowsPart(table.Incarnations, t.incarnations, nil)
 	names := table.RowsPart(table.Names, t.names, updateExpiry)
 	return []table.Part{

@@ -40,7 +40,7 @@ func (a Actor) Users(names []lookup.Name) []ListedUser {
 		isOperator := st.IsRoomOperatorFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Name(listed.Key)
-			if !lookup.InUse(st, n.Name) || n.Owner != listed.Owner {
+			if !lookup.InUse(st, n.Ownership) || n.Owner != listed.Owner {
 				continue
 			}
 			u := ListedUser{User: record.OfName(st, n), Operator: isOperator(n.Owner)}

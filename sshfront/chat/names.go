@@ -123,7 +123,7 @@ func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Stat
 		if n.Display == lastKnown {
 			return n, true
 		}
-		if best.State == lease.Free || (!lookup.InUse(st, best.Name) && lookup.InUse(st, n.Name)) {
+		if best.State == lease.Free || (!lookup.InUse(st, best.Ownership) && lookup.InUse(st, n.Ownership)) {
 			best = n
 		}
 	}

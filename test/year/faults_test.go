@@ -143,14 +143,16 @@ func TestWrongNicknameStateInNewEpochIsDetected(t *testing.T) {
 		"its token was granted":  func(e *epoch) { e.names[0].Token = 7 },
 		"its grace is shortened": func(e *epoch) { e.names[0].Until-- },
 		"it is registered":       func(e *epoch) { e.names[0].Registered = true },
-		"a name appears":         func(e *epoch) { e.names = append(e.names, lease.Status{Name: lease.Name{Nick: sim.Nick("new")}}) },
+		"a name appears": func(e *epoch) {
+			e.names = append(e.names, lease.Status{Ownership: lease.Ownership{Nick: sim.Nick("new")}})
+		},
 	} {
 		t.Run(what, func(t *testing.T) {
 			events, _ := validHistory()
 			at := events[6].At + id.Time(id.Hour)
 			e := epoch{first: 8, at: at, last: 7, names: []lease.Status{{
-				Name:  lease.Name{Nick: sim.Nick("fine"), Owner: "ben", Token: 8},
-				State: lease.Grace, Until: at.Add(gracePeriod),
+				Ownership: lease.Ownership{Nick: sim.Nick("fine"), Owner: "ben", Token: 8},
+				State:     lease.Grace, Until: at.Add(gracePeriod),
 			}}}
 			inject(&e)
 			if violations := replayOwnership(events, e).violations; (len(violations) == 0) != (what == "nothing") {
@@ -163,7 +165,7 @@ func TestWrongNicknameStateInNewEpochIsDetected(t *testing.T) {
 // TestMismatchBetweenNodeStateAndEventsIsDetected compares correct and incorrect node states with a valid history.
 func TestMismatchBetweenNodeStateAndEventsIsDetected(t *testing.T) {
 	events, _ := validHistory()
-	right := lease.Status{Name: lease.Name{Nick: sim.Nick("fine"), Owner: "ben", Token: 2}, State: lease.Held}
+	right := lease.Status{Ownership: lease.Ownership{Nick: sim.Nick("fine"), Owner: "ben", Token: 2}, State: lease.Held}
 	wrong := right
 	wrong.Token = 1
 	for what, state := range map[string][]lease.Status{"nothing": {right}, "the name is missing": {}, "an old token": {wrong}, "a name too many": {right, wrong}} {

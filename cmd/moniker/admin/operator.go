@@ -61,7 +61,7 @@ func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey
 	if len(names) == 0 || len(names) < len(args) {
 		return c.parseKeyOperand(cmd, args)
 	}
-	var members []lease.Name
+	var members []lease.Ownership
 	if err := c.readState(cmd.Context(), func(s *fsm.State) { members = s.Lease().Team() }); err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey
 	}
 	var keys []pubkey.Key
 	for _, name := range names {
-		i := slices.IndexFunc(members, func(m lease.Name) bool { return m.Nick.Key == name.Key })
+		i := slices.IndexFunc(members, func(m lease.Ownership) bool { return m.Nick.Key == name.Key })
 		if i < 0 {
 			return nil, &cli.Error{Exit: cli.Usage, What: name.Display + " is neither a key nor a nickname of the team.",
 				Do: "To see a user's key: moniker admin nick show " + cli.QuoteArg(name.Display)}

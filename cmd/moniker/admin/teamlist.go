@@ -122,7 +122,7 @@ func (c *call) runTeamList(cmd *cobra.Command) error {
 	})
 }
 
-func teamMemberToJSON(s *fsm.State, name lease.Name, pushURL string) teamMemberJSON {
+func teamMemberToJSON(s *fsm.State, name lease.Ownership, pushURL string) teamMemberJSON {
 	who := name.Owner
 	m := teamMemberJSON{
 		Nick: name.Display, Identity: who, Connected: s.Lease().Present(who), Push: profile.Off, LogsInWith: []string{}, Operator: s.IsOperator(who),

@@ -61,7 +61,7 @@ func countsAsConnected(st *fsm.State, s lease.Session) bool {
 func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(who) }
 
 // InUse reports whether the owner of a nickname is connected under that nickname.
-func InUse(st *fsm.State, n lease.Name) bool { return len(st.Lease().Connections(n.Sessions)) > 0 }
+func InUse(st *fsm.State, n lease.Ownership) bool { return len(st.Lease().Connections(n.Sessions)) > 0 }
 
 // IsLockedOut reports whether a user is offline and the allowlist rejects all their keys.
 func IsLockedOut(st *fsm.State, who id.Identity) bool { return st.Unlisted(who) && !Connected(st, who) }
