@@ -117,7 +117,7 @@ func benchmarkPost(b *testing.B, withIdempotencyKey bool) {
 		var body []byte
 		for i := range MaxBatch {
 			a := newAttachCommand((n*MaxBatch + i) % 10_000)
-			p := Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby",
+			p := Post{Session: a.Session, Token: st.s.Lease().Nick(a.Nick.Key).Token, Room: "#lobby",
 				Text: "a line of some sixty bytes, as people write them on any day"}
 			if withIdempotencyKey {
 				p.IdempotencyKey = fmt.Sprint(n, i)
@@ -144,7 +144,7 @@ func BenchmarkApplyPostAfterImage(b *testing.B) {
 		var body []byte
 		for i := range MaxBatch {
 			a := newAttachCommand((n*MaxBatch + i) % benchUsers)
-			body = st.nextProposal(a.Session.Incarnation, Post{Session: a.Session, Token: st.s.Lease().Name(a.Nick.Key).Token, Room: "#lobby", Text: "x"}).Encode(body)
+			body = st.nextProposal(a.Session.Incarnation, Post{Session: a.Session, Token: st.s.Lease().Nick(a.Nick.Key).Token, Room: "#lobby", Text: "x"}).Encode(body)
 		}
 		st.index++
 		data := EncodeEntry(nil, Stamp{Term: 1, Check: st.s.Check()}, MaxBatch, body)

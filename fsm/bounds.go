@@ -104,7 +104,7 @@ func (s *State) isUserDataFull() bool {
 // already owns a nickname. The limit also applies to renames, because the new nickname may be longer than the old
 // one.
 func (s *State) isTooFullForNewNick(who id.Identity, n lease.Nick) bool {
-	return s.isUserDataFull() && len(s.lease.Owned(who)) > 0 && s.lease.Name(n.Key).State == lease.Free
+	return s.isUserDataFull() && len(s.lease.Owned(who)) > 0 && s.lease.Nick(n.Key).State == lease.Free
 }
 
 // shouldEvictUsers reports whether the number of users or the size of their data calls for eviction. An eighth of the

@@ -143,7 +143,7 @@ func (f *stateFiller) longNick(i int) lease.Nick {
 
 func (f *stateFiller) session(i int) id.Session { return sessionID(f.incarnation(), uint64(i+1)) }
 
-func (f *stateFiller) token(i int) id.Token { return f.s.Lease().Name(f.longNick(i).Key).Token }
+func (f *stateFiller) token(i int) id.Token { return f.s.Lease().Nick(f.longNick(i).Key).Token }
 
 // enqueue adds a command to the next entry.
 func (f *stateFiller) enqueue(c Command) {
@@ -350,7 +350,7 @@ func (st *harness) postManyMessages(inc id.Incarnation) {
 	for i, who := range []id.Identity{alice, bob, "SHA256:carol"} {
 		st.attach(sessionID(inc, uint64(i+1)), who, nick(string(who[7:])))
 	}
-	token := st.s.Lease().Name("alice").Token
+	token := st.s.Lease().Nick("alice").Token
 	for range 15 {
 		var ps []Proposal
 		for i := range 200 {
@@ -404,7 +404,7 @@ func TestLoweredLimitEvictsIncrementally(t *testing.T) {
 		if got := st.s.History().Len(); got != 3000 {
 			t.Fatalf("the setting alone left %d messages", got)
 		}
-		st.mustApply(inc, Post{Session: sessionID(inc, 1), Token: st.s.Lease().Name("alice").Token, Room: room.Lobby, Text: "x"})
+		st.mustApply(inc, Post{Session: sessionID(inc, 1), Token: st.s.Lease().Nick("alice").Token, Room: room.Lobby, Text: "x"})
 		want, ticks := 100, 0
 		if level > 0 {
 			want, ticks = 3001-maxEvictedRows, 3
@@ -507,7 +507,7 @@ func TestFullStateRefusesNewUserDataButAllowsPosts(t *testing.T) {
 	for ; st.applyCommand(inc, Attach{Session: sessionID(inc, uint64(n+1)), Identity: who(n), Nick: nick(fmt.Sprint("n", n))}).Code == OK; n++ {
 	}
 	st.wantRefused(inc, Attach{Session: sessionID(inc, 99), Identity: who(n), Nick: nick(fmt.Sprint("n", n))}, Full)
-	s, token := sessionID(inc, 1), st.s.Lease().Name("n0").Token
+	s, token := sessionID(inc, 1), st.s.Lease().Nick("n0").Token
 	st.wantRefused(inc, joinCommand(s, token, "#r"), Full)
 	st.wantRefused(inc, SetIgnored{s, token, who(1), true}, Full)
 	st.wantRefused(inc, SetOwn{s, token, "bio", "x"}, Full)

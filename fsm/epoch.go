@@ -40,7 +40,7 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 	for more := true; more; {
 		b.Add(s.applySyntheticEntry(func(t *tx) { more = t.lease.Sweep(t.Turn, TickBudget) }))
 	}
-	for names := range slices.Chunk(s.lease.Names(), TickBudget) {
+	for names := range slices.Chunk(s.lease.Nicks(), TickBudget) {
 		b.Add(s.applySyntheticEntry(func(t *tx) { t.lease.Regrant(t.Turn, names, t.nickExpiryPeriods()) }))
 	}
 	self.Role = member.Voter

@@ -72,7 +72,7 @@ func TestNewEpochPreservesUserData(t *testing.T) {
 	if a := st.attach(sessionID(inc, 1), alice, nickWithSkeletons("alice", "aiice", "a1ice")); a.Token <= last {
 		t.Errorf("alice is back under token %d, and %d was granted before", a.Token, last)
 	}
-	posted := st.mustApply(inc, Post{Session: sessionID(inc, 1), Token: s.Lease().Name("alice").Token, Room: "#r", Text: "here again"}).Event
+	posted := st.mustApply(inc, Post{Session: sessionID(inc, 1), Token: s.Lease().Nick("alice").Token, Room: "#r", Text: "here again"}).Event
 	if posted.Index <= before.Applied()+1<<32 {
 		t.Errorf("the new message is event %v", posted)
 	}
@@ -96,8 +96,8 @@ func TestNewEpochPreservesOwnershipInRandomStates(t *testing.T) {
 		}
 		s := cloneViaSnapshot(rt, st.s)
 		newest := before.Lease().Last()
-		for _, old := range before.Lease().Names() {
-			current := s.Lease().Name(old.Nick.Key)
+		for _, old := range before.Lease().Nicks() {
+			current := s.Lease().Nick(old.Nick.Key)
 			switch {
 			case old.Owner.Guest():
 				if current.State != lease.Free {

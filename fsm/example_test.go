@@ -38,7 +38,7 @@ func Example() {
 	}
 	states := map[lease.State]string{lease.Free: "free", lease.Held: "held", lease.Grace: "grace"}
 	show := func(step string) {
-		status := state.Lease().Name(nick.Key)
+		status := state.Lease().Nick(nick.Key)
 		fmt.Printf("%s: %s, owner %q\n", step, states[status.State], status.Owner)
 	}
 	apply(fsm.Proposal{Command: fsm.Bootstrap{Cluster: "example", Node: node, Name: "n1", Peer: "n1:7201", SSH: "n1:2222", Level: fsm.Newest}})

@@ -10,7 +10,7 @@ import (
 func retainDepartedGuestNicks(r *faultyReplica, e Entry) Outcome {
 	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
-		if ev.Kind == turn.Freed && ev.Identity.Guest() && r.s.lease.Name(ev.Key).State == lease.Free {
+		if ev.Kind == turn.Freed && ev.Identity.Guest() && r.s.lease.Nick(ev.Key).State == lease.Free {
 			r.s.users.See(&r.s.turn, ev.Identity, ev.Nick)
 			n := lease.Nick{Display: ev.Nick, Key: ev.Key, Skeletons: [2]string{ev.Key, ev.Key}}
 			r.s.lease.Reserve(&r.s.turn, n, ev.Identity, lease.Keep{Reserved: id.Hour}, "")

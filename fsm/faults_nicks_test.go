@@ -22,7 +22,7 @@ func (r *faultyReplica) freeNick(out Outcome, key string, reason turn.Cause) Out
 func freeNickAfterRename(r *faultyReplica, e Entry) Outcome {
 	out := r.applyCorrectly(e)
 	for _, ev := range out.Events {
-		if n := r.s.lease.Name(ev.Key); ev.Kind == turn.Graced && ev.Cause == turn.Nick && n.State == lease.Grace && !n.Registered {
+		if n := r.s.lease.Nick(ev.Key); ev.Kind == turn.Graced && ev.Cause == turn.Nick && n.State == lease.Grace && !n.Registered {
 			out = r.freeNick(out, ev.Key, turn.Nick)
 		}
 	}

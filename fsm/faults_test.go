@@ -211,7 +211,7 @@ func allowLookAlikeNicks(r *faultyReplica, e Entry) Outcome {
 func stealOwnedNicks(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if c, ok := p.Command.(Attach); ok {
-			if n := r.s.lease.Name(c.Nick.Key); n.State != lease.Free && n.Owner != c.Identity {
+			if n := r.s.lease.Nick(c.Nick.Key); n.State != lease.Free && n.Owner != c.Identity {
 				r.s.turn.Begin(r.index, r.s.meta.now, 0)
 				r.s.lease.Expel(&r.s.turn, c.Nick.Key, turn.GraceOver, "")
 			}
@@ -313,7 +313,7 @@ func refuseOwnerDuringGracePeriod(r *faultyReplica, e Entry) Outcome {
 		if !ok || len(e.Proposals) > 1 || !open || p.Number != last+1 {
 			return Answer{}, false
 		}
-		n := r.s.lease.Name(c.Nick.Key)
+		n := r.s.lease.Nick(c.Nick.Key)
 		return Answer{Code: Taken, Refusal: &Refusal{Conflict: n}}, n.State == lease.Grace && n.Owner == c.Identity
 	})
 }
@@ -323,7 +323,7 @@ func refuseOwnerDuringGracePeriod(r *faultyReplica, e Entry) Outcome {
 func regrantWithNewToken(r *faultyReplica, e Entry) Outcome {
 	for _, p := range e.Proposals {
 		if c, ok := p.Command.(Attach); ok {
-			if n := r.s.lease.Name(c.Nick.Key); n.State == lease.Grace && n.Owner == c.Identity {
+			if n := r.s.lease.Nick(c.Nick.Key); n.State == lease.Grace && n.Owner == c.Identity {
 				r.s.turn.Begin(r.index, r.s.meta.now, 0)
 				r.s.lease.Expel(&r.s.turn, c.Nick.Key, turn.GraceOver, "")
 			}
@@ -338,7 +338,7 @@ func skipFencingForPosts(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if c, ok := p.Command.(Post); ok {
 			if row, exists := r.s.lease.Session(c.Session); exists {
-				c.Token = r.s.lease.Name(row.Nick).Token
+				c.Token = r.s.lease.Nick(row.Nick).Token
 				p.Command = c
 			}
 		}
@@ -350,7 +350,7 @@ func skipFencingForPosts(r *faultyReplica, e Entry) Outcome {
 // so that tokens can be issued twice.
 func rewindTokenCounterInSnapshot(r *faultyReplica, bodies [][]byte) [][]byte {
 	last := id.Token(1)
-	for _, n := range r.s.lease.Names() {
+	for _, n := range r.s.lease.Nicks() {
 		last = max(last, n.Token)
 	}
 	at := int(table.Incarnations) - 1
@@ -378,7 +378,7 @@ func reviveEndedIncarnations(r *faultyReplica, e Entry) Outcome {
 func skipFencingForPreferences(r *faultyReplica, e Entry) Outcome {
 	token := func(s id.Session, given id.Token) id.Token {
 		if row, exists := r.s.lease.Session(s); exists {
-			return r.s.lease.Name(row.Nick).Token
+			return r.s.lease.Nick(row.Nick).Token
 		}
 		return given
 	}
@@ -457,7 +457,7 @@ func useWallClockAsClusterTime(r *faultyReplica, e Entry) Outcome {
 // reorderSnapshotRows is a fault that writes the nicknames of a snapshot in reverse order.
 func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
 	var e wire.Encoder
-	names := r.s.lease.Names()
+	names := r.s.lease.Nicks()
 	slices.Reverse(names)
 	e.Uint(uint64(len(names)))
 	for _, n := range names {

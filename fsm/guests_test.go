@@ -156,7 +156,7 @@ func TestGuestCannotUseFeaturesThatRequireKey(t *testing.T) {
 	st.wantRefused(incA, AddOperator{carol, "", ""}, NoKey)
 	st.wantRefused(incA, SetKept{"carol", true, alice}, NoKey)
 	st.wantRefused(incA, ReserveName{nick("cara"), carol, alice}, NoKey)
-	aliceToken := st.s.Lease().Name("alice").Token
+	aliceToken := st.s.Lease().Nick("alice").Token
 	st.mustApply(incB, OpenCode{sessionID(incB, 1), aliceToken, keyring.Proof{1}})
 	st.wantRefused(incA, AddKey{carol.First(), keyring.Proof{1}}, NoKey)
 	st.wantRefused(incB, SetIgnored{sessionID(incB, 1), aliceToken, dave, true}, NoSuchName)

@@ -182,7 +182,7 @@ func (st *harness) wantRefused(from id.Incarnation, c Command, code Code) Answer
 // dumpVisibleState formats the user-visible parts of the state for comparison.
 func dumpVisibleState(s *State) string {
 	out := ""
-	for _, n := range s.Lease().Names() {
+	for _, n := range s.Lease().Nicks() {
 		out += fmt.Sprintln(n.Key, n.Owner, n.Token, n.State, n.Sessions, n.GraceUntil, n.Registered, n.ReservedUntil, n.Team)
 	}
 	out += fmt.Sprintln(s.Lease().Sessions(), s.Lease().Last(), s.Rooms().Rooms(), s.History().Len(), s.Users().Len())
@@ -241,7 +241,7 @@ func (st *harness) liveIncarnation() id.Incarnation {
 // wantNick checks the state and the owner of a nickname.
 func (st *harness) wantNick(key string, state lease.State, owner id.Identity) lease.Status {
 	st.t.Helper()
-	got := st.s.Lease().Name(key)
+	got := st.s.Lease().Nick(key)
 	if got.State != state || got.Owner != owner {
 		st.t.Fatalf("%s is %d of %q (%+v), want %d of %q", key, got.State, got.Owner, got, state, owner)
 	}

@@ -133,7 +133,7 @@ func TestUserLimitEvictsLongestOfflineUser(t *testing.T) {
 		for _, i := range []int{3, 1} {
 			s := sessionID(incA, uint64(i+1))
 			st.advanceTime(id.Second)
-			tok := st.s.Lease().Name(fmt.Sprint("n", i)).Token
+			tok := st.s.Lease().Nick(fmt.Sprint("n", i)).Token
 			st.mustApply(incA, joinCommand(s, tok, fmt.Sprint("#r", i)))
 			st.mustApply(incA, Post{Session: s, Token: tok, Room: fmt.Sprint("#r", i), Text: "x"})
 			st.mustApply(incA, Release{Session: s, Reads: []Position{{s.Number, fmt.Sprint("#r", i), id.Event{Index: st.index}}}})

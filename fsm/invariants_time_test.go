@@ -305,7 +305,7 @@ func TestMassExpiryIsOnTimeAndWithinTickBudget(t *testing.T) {
 	if len(st.last.Events) != 1+2*TickBudget {
 		t.Fatalf("the first Tick caused %d events", len(st.last.Events))
 	}
-	for _, n := range st.s.Lease().Names() {
+	for _, n := range st.s.Lease().Nicks() {
 		if n.State != lease.Grace || n.Until != ended.Add(grace) || len(n.Live) > 0 {
 			t.Fatalf("after the first Tick %s is %+v", n.Nick.Key, n)
 		}

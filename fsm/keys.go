@@ -142,7 +142,7 @@ func (t *tx) checkKeyAssignable(who id.Identity, key id.Fingerprint) (Answer, bo
 func (t *tx) dropIdentity(who id.Identity) {
 	var nick string
 	for _, key := range append([]string(nil), t.lease.Owned(who)...) {
-		if n := t.lease.Name(key); n.State != lease.Reserved {
+		if n := t.lease.Nick(key); n.State != lease.Reserved {
 			nick = n.Display
 		}
 		t.lease.Expel(t.Turn, key, turn.KeyMoved, "")
@@ -283,7 +283,7 @@ func (c AssignKey) run(t *tx) Answer {
 	}
 	if own != c.Who {
 		for _, name := range t.lease.Owned(own) {
-			if n := t.lease.Name(name); n.Registered {
+			if n := t.lease.Nick(name); n.Registered {
 				return Answer{Code: Taken, Refusal: &Refusal{Conflict: n}}
 			}
 		}

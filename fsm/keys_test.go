@@ -254,7 +254,7 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st.wantRefused(incA, AssignKey{"SHA256:unknown", phone, ""}, NoSuchName)
 	st.wantRefused(incA, AssignKey{id.Guest("1"), phone, ""}, NoKey)
 	st.wantRefused(incA, AssignKey{alice, id.Guest("1").First(), ""}, NoKey)
-	token := st.s.Lease().Name("stray").Token
+	token := st.s.Lease().Nick("stray").Token
 	st.mustApply(incB, KeepName{phoneSession, token, true})
 	st.wantRefused(incA, AssignKey{alice, phone, ""}, Taken)
 	st.mustApply(incB, KeepName{phoneSession, token, false})

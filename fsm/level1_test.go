@@ -103,7 +103,7 @@ func (w *level1Workload) randomLevel1Command() Command {
 		return Attach{Session: sessionID(w.inc, w.logins), Identity: who, Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}}
 	}
 	row := all[w.rand.IntN(len(all))]
-	s, token, other := row.ID, w.s.Lease().Name(row.Nick).Token, all[w.rand.IntN(len(all))]
+	s, token, other := row.ID, w.s.Lease().Nick(row.Nick).Token, all[w.rand.IntN(len(all))]
 	switch w.rand.IntN(24) {
 	case 0, 1, 2:
 		return Release{Session: s}

@@ -143,7 +143,7 @@ func (w *level2Workload) randomNick() lease.Nick {
 }
 
 func (w *level2Workload) randomUserCommand(row, other lease.Session) Command {
-	s, token, place := row.ID, w.s.Lease().Name(row.Nick).Token, w.randomRoom()
+	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomRoom()
 	if rooms := w.s.Rooms().Of(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
 		place = oneOf(w, rooms...)
 	}

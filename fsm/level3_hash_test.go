@@ -144,7 +144,7 @@ func (w *level3Workload) applyRandomEntry() {
 func (w *level3Workload) floodHistory() {
 	w.apply(SetSetting{setting.LimitAllMessages, 100, ""})
 	for _, row := range w.s.Lease().Sessions() {
-		post := Post{Session: row.ID, Token: w.s.Lease().Name(row.Nick).Token, Room: room.Lobby, Text: "flood"}
+		post := Post{Session: row.ID, Token: w.s.Lease().Nick(row.Nick).Token, Room: room.Lobby, Text: "flood"}
 		w.apply(slices.Repeat([]Command{post}, 20)...)
 	}
 }
@@ -208,7 +208,7 @@ func (w *level3Workload) randomRetentionPeriod() id.Duration {
 }
 
 func (w *level3Workload) randomUserCommand(row lease.Session) Command {
-	s, token, place := row.ID, w.s.Lease().Name(row.Nick).Token, w.randomRoom()
+	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomRoom()
 	if rooms := w.s.Rooms().Of(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
 		place = oneOf(w.level2Workload, rooms...)
 	}
@@ -236,7 +236,7 @@ func (w *level3Workload) randomMessageCommand(row lease.Session) Command {
 			row = s
 		}
 	}
-	s, token := row.ID, w.s.Lease().Name(row.Nick).Token
+	s, token := row.ID, w.s.Lease().Nick(row.Nick).Token
 	reply := Post{Session: s, Token: token, Room: m.Place, Text: "a reply", ReplyTo: m.ID}
 	if m.To != "" {
 		reply.Room, reply.To = "", m.ToNick
@@ -256,7 +256,7 @@ func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 	}
 	return oneOf[Command](w.level2Workload,
 		ForgetUser{oneOf(w.level2Workload, row.Identity, row.Identity, w.randomIdentity(), w.randomKey().Own(), ""), by},
-		ForgetSelf{row.ID, w.s.Lease().Name(row.Nick).Token},
+		ForgetSelf{row.ID, w.s.Lease().Nick(row.Nick).Token},
 		DeleteRoom{oneOf(w.level2Workload, w.randomRoom(), w.randomRoom(), ""), w.oneIn(2), by}, Retain{w.randomRoom(), w.randomRetentionPeriod(), by},
 		Expire{oneOf(w.level2Workload, w.s.Retention(), w.s.Retention(), Retention{}), []Watermark{floor}},
 	)

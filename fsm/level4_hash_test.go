@@ -171,7 +171,7 @@ func (w *level4Workload) logIn(who id.Identity) (id.Session, id.Token) {
 	w.logins++
 	s := sessionID(w.inc, w.logins)
 	w.apply(Attach{Session: s, Identity: who, Nick: nick(string(who))})
-	return s, w.s.Lease().Name(string(who)).Token
+	return s, w.s.Lease().Nick(string(who)).Token
 }
 
 // applyRandomEntry applies an entry with a few commands from the generator.
@@ -281,7 +281,7 @@ func (w *level4Workload) randomSettingCommand() Command {
 
 // randomAccountCommand returns a user's command whose effect depends on the team or the allowlist.
 func (w *level4Workload) randomAccountCommand(row lease.Session) Command {
-	s, token, name := row.ID, w.s.Lease().Name(row.Nick).Token, w.randomNickOf(row.Identity)
+	s, token, name := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomNickOf(row.Identity)
 	if w.oneIn(4) {
 		binary.BigEndian.PutUint64(w.proof[:], w.rand.Uint64())
 		return OpenCode{s, token, w.proof}
@@ -297,7 +297,7 @@ func (w *level4Workload) randomAccountCommand(row lease.Session) Command {
 
 // randomRoomCommand returns an @here, or a command that depends on who operates a room or changes it.
 func (w *level4Workload) randomRoomCommand(row lease.Session) Command {
-	s, token, place := row.ID, w.s.Lease().Name(row.Nick).Token, oneOf(w.level2Workload, "#a", "#b")
+	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, oneOf(w.level2Workload, "#a", "#b")
 	if !w.s.Rooms().In(place, row.Identity) || w.s.Level() < 3 {
 		return joinCommand(s, token, place)
 	}

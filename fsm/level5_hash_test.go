@@ -158,7 +158,7 @@ func (w level5Workload) randomCommand() Command {
 
 // randomDefaultRoomCommand returns a command that changes the default rooms, or whose effect depends on them.
 func (w level5Workload) randomDefaultRoomCommand(row lease.Session) Command {
-	s, token, place := row.ID, w.s.Lease().Name(row.Nick).Token, w.randomRoom()
+	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomRoom()
 	by := oneOf(w.level2Workload, "", alice)
 	set := SetDefaultRoom{place, [2]string{place, place}, !w.oneIn(3), by}
 	return oneOf[Command](w.level2Workload,
@@ -170,7 +170,7 @@ func (w level5Workload) randomDefaultRoomCommand(row lease.Session) Command {
 }
 
 func (w level5Workload) randomPushCommand(row lease.Session) Command {
-	s, token := row.ID, w.s.Lease().Name(row.Nick).Token
+	s, token := row.ID, w.s.Lease().Nick(row.Nick).Token
 	value := oneOf(w.level2Workload, profile.On, profile.On, profile.Text, profile.Text, profile.Off, "", "loud")
 	topic := fmt.Sprint("topic", w.index)
 	set := SetPush{s, token, value, topic}
@@ -182,7 +182,7 @@ func (w level5Workload) randomPushCommand(row lease.Session) Command {
 // randomUndefinedValue returns a command with a flag or a constant that release 0.5.0 decodes but does not define. A
 // later level may give it a meaning, which it must not have at level 5.
 func (w level5Workload) randomUndefinedValue(row lease.Session) Command {
-	s, token := row.ID, w.s.Lease().Name(row.Nick).Token
+	s, token := row.ID, w.s.Lease().Nick(row.Nick).Token
 	login := w.randomLogin().(Attach)
 	login.For = oneOf[Purpose](w.level2Workload, 4, 5)
 	form := oneOf[Form](w.level2Workload, 4, 8) | oneOf(w.level2Workload, Markdown, Here)

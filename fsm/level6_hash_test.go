@@ -220,7 +220,7 @@ func (w level6Workload) randomCommand() Command {
 }
 
 func (w level6Workload) randomKeyChangeOrCall(row lease.Session) Command {
-	s, token, who := row.ID, w.s.Lease().Name(row.Nick).Token, row.Identity
+	s, token, who := row.ID, w.s.Lease().Nick(row.Nick).Token, row.Identity
 	key, by := oneOf(w.level2Workload, w.s.Keys().Prints(who)...), oneOf(w.level2Workload, "", alice)
 	call := Post{Session: s, Token: token, Room: w.randomRoom(), Text: "@all", Form: Call | oneOf(w.level2Workload, Here, Verbatim)}
 	return oneOf[Command](w.level2Workload,

@@ -121,7 +121,7 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 		}
 		return Answer{}, true
 	}
-	to := t.lease.Name(c.To)
+	to := t.lease.Nick(c.To)
 	if to.State == lease.Free {
 		return refuse(NoSuchName), false
 	}

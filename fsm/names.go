@@ -97,7 +97,7 @@ func (c ReleaseUnusedNick) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	n := t.lease.Name(c.Key)
+	n := t.lease.Nick(c.Key)
 	switch {
 	case n.State == lease.Free || n.Owner != s.Identity:
 		return refuse(NoSuchName)
@@ -141,7 +141,7 @@ func (c ReserveName) run(t *tx) Answer {
 	if a, ok := t.checkOwnership(c.Owner, c.Nick, ""); !ok {
 		return a
 	}
-	if t.lease.Name(c.Nick.Key).State != lease.Free { // the identity already owns the nickname
+	if t.lease.Nick(c.Nick.Key).State != lease.Free { // the identity already owns the nickname
 		at, _ := t.lease.Register(t.Turn, c.Nick.Key, true, c.By)
 		return okWithEvent(at)
 	}
@@ -171,7 +171,7 @@ func (c SetKept) serializeFields(x *wire.Coder) Command {
 }
 
 func (c SetKept) run(t *tx) Answer {
-	if c.Keep && t.lease.Name(c.Key).Owner.Guest() {
+	if c.Keep && t.lease.Nick(c.Key).Owner.Guest() {
 		return refuse(NoKey)
 	}
 	if !c.Keep && t.lease.Row(c.Key).Team {
@@ -231,7 +231,7 @@ func (c RenameName) serializeFields(x *wire.Coder) Command {
 }
 
 func (c RenameName) run(t *tx) Answer {
-	old := t.lease.Name(c.Key)
+	old := t.lease.Nick(c.Key)
 	switch {
 	case !c.To.Valid():
 		return refuse(BadName)
@@ -349,7 +349,7 @@ func (t *tx) checkNickLimits(who id.Identity, vacated string) (Answer, bool) {
 // first.
 func (t *tx) nicksInGracePeriod(who id.Identity) (all []lease.Status) {
 	for _, key := range t.lease.Owned(who) {
-		if n := t.lease.Name(key); n.State == lease.Grace && !n.Registered {
+		if n := t.lease.Nick(key); n.State == lease.Grace && !n.Registered {
 			all = append(all, n)
 		}
 	}

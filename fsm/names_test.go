@@ -114,7 +114,7 @@ func TestClaimOfCurrentNickUpdatesDisplayForm(t *testing.T) {
 	if c := st.mustApply(incA, Claim{sessionID(incA, 1), respelled}); c.Token != a.Token {
 		t.Fatalf("written anew under token %d, had %d", c.Token, a.Token)
 	}
-	if got := st.s.Lease().Name("alice"); got.Display != "Alice" || len(got.Live) != 1 {
+	if got := st.s.Lease().Nick("alice"); got.Display != "Alice" || len(got.Live) != 1 {
 		t.Fatalf("she is %+v", got)
 	}
 	if b := st.applyCommand(incB, Attach{Session: sessionID(incB, 1), Identity: bob, Nick: nick("a1ice")}); b.Code != Taken {
@@ -158,7 +158,7 @@ func TestOperatorCanReleaseNickWithoutLiveSession(t *testing.T) {
 		st.attach(sessionID(incB, 1), bob, nick("alice"))
 		st.advanceTime(id.Hour)
 		st.tick()
-		if got := st.s.Lease().Name("alice"); got.Owner != bob {
+		if got := st.s.Lease().Nick("alice"); got.Owner != bob {
 			t.Fatalf("swept %v: %+v", swept, got)
 		}
 	}
@@ -335,7 +335,7 @@ func TestNickGetsGracePeriodAfterRenameOrQuit(t *testing.T) {
 		st.mustApply(incA, Claim{s, nick(to)})
 	}
 	for key, want := range map[string]lease.State{"a0": lease.Free, "a1": lease.Grace, "a2": lease.Grace, "a3": lease.Held} {
-		if got := st.s.Lease().Name(key); got.State != want {
+		if got := st.s.Lease().Nick(key); got.State != want {
 			t.Errorf("%s is %d, want %d", key, got.State, want)
 		}
 	}
@@ -344,11 +344,11 @@ func TestNickGetsGracePeriodAfterRenameOrQuit(t *testing.T) {
 	st.wantRefused(incA, Attach{Session: sessionID(incA, 3), Identity: alice, Nick: nick("a5")}, TooMany)
 	st.mustApply(incA, Detach{Session: sessionID(incA, 2), How: SaidBye})
 	st.wantEvents(turn.Detached, turn.Graced)
-	if got := st.s.Lease().Name("a4"); got.State != lease.Grace {
+	if got := st.s.Lease().Nick("a4"); got.State != lease.Grace {
 		t.Errorf("after /quit: %+v", got)
 	}
 	st.mustApply(incA, Release{Session: s})
-	if got := st.s.Lease().Name("a3"); got.State != lease.Free {
+	if got := st.s.Lease().Nick("a3"); got.State != lease.Free {
 		t.Errorf("after /release: %+v", got)
 	}
 }

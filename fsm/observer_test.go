@@ -151,7 +151,7 @@ func summarizeState(s *State) stateSummary {
 	for _, d := range setting.Definitions() {
 		v.values[d.Name] = s.Settings().Get(d.Name)
 	}
-	for _, n := range s.Lease().Names() {
+	for _, n := range s.Lease().Nicks() {
 		v.names[n.Nick.Key] = n
 	}
 	v.topics = pushTopics(s)
@@ -180,7 +180,7 @@ func measureLimitUsage(s *State) map[string]limitUsage {
 	for _, r := range s.Profiles().Rows() {
 		all["ignored by "+string(r.ID)] = limitUsage{len(r.Ignores), setting.LimitIgnored}
 	}
-	for _, n := range s.Lease().Names() {
+	for _, n := range s.Lease().Nicks() {
 		who := n.Owner
 		if s.Level() < 2 { // checkNickLimit and checkGraceLimit have the rules of the later levels
 			all["names of "+string(who)] = limitUsage{len(s.Lease().Owned(who)), setting.LimitNames}

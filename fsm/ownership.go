@@ -54,7 +54,7 @@ func (c Attach) run(t *tx) Answer {
 // checkClaim reports whether an identity may claim a nickname, and returns the refusal if not. In a rename, the
 // vacated argument is the old nickname, which does not count against the limits.
 func (t *tx) checkClaim(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
-	if t.lease.Name(nick.Key).Owner != who && !t.isClusterOperator(who) && t.refused.Refuses(nick.Skeletons, who) {
+	if t.lease.Nick(nick.Key).Owner != who && !t.isClusterOperator(who) && t.refused.Refuses(nick.Skeletons, who) {
 		return refuse(Unwanted), false // an operator has blocked the nickname
 	}
 	if refusal, ok := t.checkOwnership(who, nick, vacated); !ok {
@@ -74,7 +74,7 @@ func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (A
 	if conflict, found := t.lease.Conflict(nick, who); found {
 		return Answer{Code: Taken, Refusal: &Refusal{Conflict: conflict}}, false
 	}
-	if t.lease.Name(nick.Key).State != lease.Free {
+	if t.lease.Nick(nick.Key).State != lease.Free {
 		return Answer{}, true // the identity already owns the nickname
 	}
 	return t.checkNickLimits(who, vacated)
@@ -157,7 +157,7 @@ func (c Claim) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	vacated := ""
-	if old := t.lease.Name(s.Nick); len(old.Live) == 1 && !old.Registered && s.Nick != c.Nick.Key {
+	if old := t.lease.Nick(s.Nick); len(old.Live) == 1 && !old.Registered && s.Nick != c.Nick.Key {
 		vacated = s.Nick
 	}
 	if refusal, ok := t.checkClaim(s.Identity, c.Nick, vacated); !ok {
@@ -231,7 +231,7 @@ func (c Release) run(t *tx) Answer {
 		return refuse(NoSession)
 	}
 	t.applyReadPositions(c.Session.Incarnation, c.Reads)
-	if n := t.lease.Name(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
+	if n := t.lease.Nick(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
 		t.lease.Register(t.Turn, s.Nick, false, "")
 	}
 	return okWithEvent(t.lease.Release(t.Turn, s, t.nickExpiryPeriods(), turn.Quit))

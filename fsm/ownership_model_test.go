@@ -461,11 +461,11 @@ func (o *ownershipModel) diff(s *State) string {
 			return fmt.Sprintf("%s is a key of %s: %v; the twin's %+v", by, owner, admitted, k)
 		}
 	}
-	if names := s.Lease().Names(); len(names) != len(o.names) {
+	if names := s.Lease().Nicks(); len(names) != len(o.names) {
 		return fmt.Sprintf("%d names, the twin has %d", len(names), len(o.names))
 	}
 	for key, n := range o.names {
-		got, on := s.Lease().Name(key), o.nickSessions(key)
+		got, on := s.Lease().Nick(key), o.nickSessions(key)
 		state := lease.Held
 		switch {
 		case n.reserved:

@@ -231,7 +231,7 @@ func (s *State) Away(who id.Identity) (Away, bool) {
 // hasActiveNick reports whether an identity owns a nickname that is held or in its grace period.
 func (t *tx) hasActiveNick(who id.Identity) bool {
 	for _, key := range t.lease.Owned(who) {
-		if st := t.lease.Name(key).State; st == lease.Held || st == lease.Grace {
+		if st := t.lease.Nick(key).State; st == lease.Held || st == lease.Grace {
 			return true
 		}
 	}

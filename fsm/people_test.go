@@ -191,7 +191,7 @@ func TestAwayStatusIsClearedWhenLastNickIsReleased(t *testing.T) {
 			st.mustApply(incB, FreeName{"alice", bob})
 		},
 		"grace over, and reserved": func(st *harness, s id.Session) {
-			st.mustApply(incA, KeepName{s, st.s.Lease().Name("alice").Token, true})
+			st.mustApply(incA, KeepName{s, st.s.Lease().Nick("alice").Token, true})
 			st.mustApply(incA, Detach{Session: s})
 			st.advanceTime(grace)
 			st.tick()

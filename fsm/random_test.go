@@ -118,7 +118,7 @@ func (g *logGenerator) randomNick() lease.Nick { return numberedNick(g.intN(10, 
 
 func (g *logGenerator) randomToken(s id.Session) id.Token {
 	if row, ok := g.s.Lease().Session(s); ok && !g.oneIn(8) {
-		return g.s.Lease().Name(row.Nick).Token
+		return g.s.Lease().Nick(row.Nick).Token
 	}
 	return id.Token(g.intN(10, "token"))
 }
@@ -589,7 +589,7 @@ func (g *logGenerator) randomOnlineUserCommand(from id.Incarnation) Command {
 		return Attach{Session: sessionID(from, uint64(1+g.intN(6, "session"))), Identity: who, Nick: numberedNick(2 * n)}
 	}
 	row := online[g.intN(len(online), "here")]
-	s, token, of := row.ID, g.s.Lease().Name(row.Nick).Token, g.s.Rooms().Of(row.Identity)
+	s, token, of := row.ID, g.s.Lease().Nick(row.Nick).Token, g.s.Rooms().Of(row.Identity)
 	switch k := g.intN(16, "among people"); {
 	case len(of) < 2 && k < 4:
 		return g.randomJoin(s, token, []string{"#r1", "#r2", "#r3"}[g.intN(3, "into")])

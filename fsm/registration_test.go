@@ -18,7 +18,7 @@ func newAutoRegisterHarness(t *testing.T) *harness {
 
 func (st *harness) wantRegistered(name string, want bool) {
 	st.t.Helper()
-	if got := st.s.Lease().Name(name).Registered; got != want {
+	if got := st.s.Lease().Nick(name).Registered; got != want {
 		st.t.Errorf("%s is registered: %v, want %v", name, got, want)
 	}
 }
@@ -74,7 +74,7 @@ func TestReleaseFreesAutomaticallyRegisteredNick(t *testing.T) {
 	st.mustApply(one.s.Incarnation, Release{Session: one.s})
 	st.wantRegistered("alice", true)
 	st.mustApply(two.s.Incarnation, Release{Session: two.s})
-	if n := st.s.Lease().Name("alice"); n.State != lease.Free {
+	if n := st.s.Lease().Nick("alice"); n.State != lease.Free {
 		t.Errorf("the name is %+v", n)
 	}
 }

@@ -125,7 +125,7 @@ func (s *State) RegistersNames() bool {
 
 // hasRegisteredNick reports whether an identity owns a registered nickname.
 func (s *State) hasRegisteredNick(who id.Identity) bool {
-	return slices.ContainsFunc(s.lease.Owned(who), func(key string) bool { return s.lease.Name(key).Registered })
+	return slices.ContainsFunc(s.lease.Owned(who), func(key string) bool { return s.lease.Nick(key).Registered })
 }
 
 // isExcludedAsUnregistered reports whether a room requires a registered nickname and the user has none. Room

@@ -402,7 +402,7 @@ func TestBanTakesEffectWhenBannedUserLosesOperatorRights(t *testing.T) {
 	c.mustApply(incA, Ban{ban.Out, string(bob), 0, "", ""})
 	c.mustApply(incA, AddOperator{bob, "", ""})
 	c.attach(sessionID(incA, 9), bob, nick("bob"))
-	c.mustApply(incA, joinCommand(sessionID(incA, 9), c.s.Lease().Name("bob").Token, "#r"))
+	c.mustApply(incA, joinCommand(sessionID(incA, 9), c.s.Lease().Nick("bob").Token, "#r"))
 	c.mustApply(incA, RemoveOperator{bob})
 	c.wantEvents(turn.OperatorRemoved, turn.Detached, turn.Graced, turn.RoomParted)
 }
@@ -534,7 +534,7 @@ func TestBanningAndAllowlistingFindUserByAnyOfTheirKeys(t *testing.T) {
 		c.mustApply(incA, login)
 		c.mustApply(incA, Disallow{"SHA256:second", ""})
 		c.wantRefused(incA, Disallow{"SHA256:second", ""}, NotThere)
-		c.mustApply(incA, RemoveKey{sessionID(incA, 9), c.s.Lease().Name("bob").Token, "SHA256:second"})
+		c.mustApply(incA, RemoveKey{sessionID(incA, 9), c.s.Lease().Nick("bob").Token, "SHA256:second"})
 		c.wantRefused(incA, Ban{ban.Out, "SHA256:second", 0, "", ""}, KeyDenied)
 	})
 }

@@ -44,7 +44,7 @@ func checkCommandsScanFewRows(st *harness, inc id.Incarnation) {
 	who := func(i int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%04d", i)) }
 	name := func(i int) lease.Nick { return nick(fmt.Sprintf("n%04d", i)) }
 	s := func(i int) id.Session { return sessionID(inc, uint64(i+1)) }
-	token := func(i int) id.Token { return st.s.Lease().Name(name(i).Key).Token }
+	token := func(i int) id.Token { return st.s.Lease().Nick(name(i).Key).Token }
 	applyForAllUsers := func(c func(i int) Command) {
 		for from := 0; from < users; from += 100 {
 			var ps []Proposal

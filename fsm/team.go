@@ -52,7 +52,7 @@ func (c JoinTeam) run(t *tx) Answer {
 
 func (t *tx) renameTeamMember(old string, to lease.Nick, by id.Identity) {
 	t.lease.SetTeam(t.Turn, old, false, t.nickExpiryPeriods())
-	oldStatus := t.lease.Name(old)
+	oldStatus := t.lease.Nick(old)
 	if oldStatus.State == lease.Held {
 		t.lease.Rename(t.Turn, oldStatus, to, t.nickExpiryPeriods(), by)
 	} else {

@@ -125,7 +125,7 @@ func userSyntaxRules() []syntaxRule {
 			return w.terminalProposal(SetOwn{w.current.session, w.current.token, profile.Name(m[1]), m[2]})
 		}},
 		{`/ignore (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(SetIgnored{w.current.session, w.current.token, w.s.Lease().Name(m[1]).Owner, true})
+			return w.terminalProposal(SetIgnored{w.current.session, w.current.token, w.s.Lease().Nick(m[1]).Owner, true})
 		}},
 		{`/away ?(.*)`, func(w *storyRunner, m []string) []Proposal {
 			return w.terminalProposal(SetAway{w.current.session, w.current.token, true, m[1]})

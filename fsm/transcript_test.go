@@ -203,7 +203,7 @@ func (w *storyRunner) runQuery(line string) (bool, []string) {
 		return true, []string{fmt.Sprintf("%s since the cluster was born, in term %d", w.formatDuration(id.Duration(w.s.Time())), w.s.Term())}
 	case line == "names?":
 		var all []string
-		for _, n := range w.s.Lease().Names() {
+		for _, n := range w.s.Lease().Nicks() {
 			all = append(all, w.formatNick(n))
 		}
 		return true, append(all, fmt.Sprintf("%d names", len(all)))
@@ -235,7 +235,7 @@ func (w *storyRunner) runQuery(line string) (bool, []string) {
 func (w *storyRunner) formatNickChanges() []string {
 	var all []string
 	now := map[string]string{}
-	for _, n := range w.s.Lease().Names() {
+	for _, n := range w.s.Lease().Nicks() {
 		now[n.Nick.Key] = w.formatNick(n)
 		if w.shown[n.Nick.Key] != now[n.Nick.Key] {
 			all = append(all, "-> "+now[n.Nick.Key])

@@ -129,8 +129,8 @@ type Status struct {
 	Live  []id.Session // the live sessions
 }
 
-// Name returns the status of the nickname with the given key. The State is Free if the nickname has no row.
-func (t *Table) Name(key string) Status {
+// Nick returns the status of the nickname with the given key. The State is Free if the nickname has no row.
+func (t *Table) Nick(key string) Status {
 	r, ok := t.names.Get(key)
 	if !ok {
 		return Status{}
@@ -148,8 +148,8 @@ func (t *Table) Row(key string) Ownership {
 // so readers copy one shard at a time under the state's lock and sort the result after unlocking.
 const Groups = table.Shards
 
-// NamesIn returns the nicknames in one shard (see Groups), in no particular order.
-func (t *Table) NamesIn(group int) (all []Status) {
+// NicksIn returns the nicknames in one shard (see Groups), in no particular order.
+func (t *Table) NicksIn(group int) (all []Status) {
 	for r := range t.names.Shard(group) {
 		if all == nil {
 			all = make([]Status, 0, t.names.Len()/Groups*9/8) // few shards are an eighth above the average
@@ -169,8 +169,8 @@ func (t *Table) SessionsIn(group int) (all []Session) {
 	return all
 }
 
-// Names returns all nicknames, sorted by key.
-func (t *Table) Names() []Status {
+// Nicks returns all nicknames, sorted by key.
+func (t *Table) Nicks() []Status {
 	rows := t.names.Sorted()
 	all := make([]Status, len(rows))
 	for i, r := range rows {
@@ -220,7 +220,7 @@ func (t *Table) Conflict(n Nick, who id.Identity) (Status, bool) {
 	if found == "" {
 		return Status{}, false
 	}
-	return t.Name(found), true
+	return t.Nick(found), true
 }
 
 func (t *Table) putIncarnation(tn *turn.Turn, i Incarnation) {

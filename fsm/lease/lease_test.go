@@ -140,13 +140,13 @@ func applyOperation(t *Table, tn *turn.Turn, op, a, b int, next id.Incarnation, 
 			t.Move(tn, s, to, Keep{}, true)
 		}
 	case op == 10:
-		was := t.Name(sessions[a%len(sessions)].Nick)
+		was := t.Nick(sessions[a%len(sessions)].Nick)
 		if _, conflict := t.Conflict(respelledNick(b), was.Owner); !conflict {
 			t.Rename(tn, was, respelledNick(b), Keep{Reserved: id.Duration(b)}, "op")
 		}
 	case op == 7:
 		key := testNick(b).Key
-		switch n := t.Name(key); {
+		switch n := t.Nick(key); {
 		case n.Owner.Guest():
 		case n.State != Free:
 			t.Register(tn, key, a%3 > 0, "")

@@ -26,7 +26,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 	var n lease.Status
 	var result *lang.Phrase
 	a.View(func(st *fsm.State) {
-		n = st.Lease().Name(a.Nick.Key)
+		n = st.Lease().Nick(a.Nick.Key)
 		grace := texts.RoundedDuration(st.Settings().Span(setting.LeaseGrace))
 		switch {
 		case n.Team:
@@ -58,7 +58,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
-	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
+	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(typed.Key) })
 	switch {
 	case n.State == lease.Free:
 		return Change{}, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", typed.Display)

@@ -95,7 +95,7 @@ func (a Actor) usableCallWords() []string {
 // such as ALI for "all" does not count.
 func (a Actor) isExactMemberNick(word string) bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool {
-		has := st.Lease().Name(word)
+		has := st.Lease().Nick(word)
 		return has.State != lease.Free && st.Rooms().In(a.Place, has.Owner)
 	})
 }
@@ -108,7 +108,7 @@ type accentedNickOwners struct {
 
 func (r accentedNickOwners) Own(spelling string) bool {
 	n, err := nick.Parse(spelling)
-	return err == nil && n.Key != r.word && fsm.Query(r.view, func(st *fsm.State) bool { return st.Lease().Name(n.Key).State != lease.Free })
+	return err == nil && n.Key != r.word && fsm.Query(r.view, func(st *fsm.State) bool { return st.Lease().Nick(n.Key).State != lease.Free })
 }
 
 // findSignedWord returns the first of the words that a text has after an @, or "".

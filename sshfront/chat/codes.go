@@ -47,7 +47,7 @@ func (a Actor) mayBeMistypedKeyCode(text string) bool {
 func (a Actor) ConfirmNickIsNotKeyCode(n lease.Nick) error {
 	question := "/nick " + n.Key
 	if !a.needsConfirmation(question) || !a.mayBeMistypedKeyCode(n.Display) ||
-		fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Name(n.Key).State != lease.Free }) {
+		fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Nick(n.Key).State != lease.Free }) {
 		return nil
 	}
 	return confirmationError(question, "That looks like a mistyped code of /key add. If you want %s as your public nickname, enter it again.", n.Display)

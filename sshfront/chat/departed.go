@@ -51,7 +51,7 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	n, _ := nick.Parse(p.Nick)
 	log := st.OwnerLog().Of(n.Key)
 	switch left := a.FormatDayAndTime(p.Wall); {
-	case st.Lease().Name(n.Key).State != lease.Free:
+	case st.Lease().Nick(n.Key).State != lease.Free:
 		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Name, left, p.Nick)
 	case len(log) == 0 || log[len(log)-1].Cause != turn.GraceOver:
 		return lang.New("%s went offline at %s and no longer has a nickname.", former.Name, left)

@@ -39,7 +39,7 @@ func (a Actor) Users(names []lookup.Name) []ListedUser {
 	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Name) {
 		isOperator := st.IsRoomOperatorFunc(a.Place)
 		for _, listed := range some {
-			n := st.Lease().Name(listed.Key)
+			n := st.Lease().Nick(listed.Key)
 			if !lookup.InUse(st, n.Ownership) || n.Owner != listed.Owner {
 				continue
 			}
@@ -58,7 +58,7 @@ func (a Actor) Users(names []lookup.Name) []ListedUser {
 func (a Actor) Whois(typed string) (p record.Whois, err error) {
 	owned, err := a.ResolveOwner(typed)
 	if err == nil {
-		a.View(func(st *fsm.State) { p = record.WhoisOf(st, st.Lease().Name(owned.Key), a.Who) })
+		a.View(func(st *fsm.State) { p = record.WhoisOf(st, st.Lease().Nick(owned.Key), a.Who) })
 	}
 	return p, err
 }
@@ -82,7 +82,7 @@ func (a Actor) RemainingNickQuota() (spare int) {
 	a.View(func(st *fsm.State) {
 		spare = int(st.Settings().Get(setting.LimitNames))
 		for _, key := range st.Lease().Owned(a.Who) {
-			if n := st.Lease().Name(key); n.Registered || n.State == lease.Held {
+			if n := st.Lease().Nick(key); n.Registered || n.State == lease.Held {
 				spare--
 			}
 		}

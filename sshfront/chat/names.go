@@ -37,7 +37,7 @@ func ParseNickToClaim(st *fsm.State, who id.Identity, typed string) (lease.Nick,
 	if err != nil {
 		return lease.Nick{}, err
 	}
-	if has := st.Lease().Name(n.Key); has.State == lease.Free || has.Owner != who {
+	if has := st.Lease().Nick(n.Key); has.State == lease.Free || has.Owner != who {
 		if _, err := ParseNewNick(typed); err != nil {
 			return lease.Nick{}, err
 		}
@@ -55,7 +55,7 @@ func WithCompatibleSkeletons(st *fsm.State, who id.Identity, n nick.Nickname) le
 		_, is := st.Lease().Conflict(lease.Nick(n), who)
 		return is
 	}
-	has := st.Lease().Name(n.Key)
+	has := st.Lease().Nick(n.Key)
 	switch {
 	case has.State == lease.Free || has.Owner != who:
 		for v := range nick.Variants(n) {
@@ -119,7 +119,7 @@ func parseRoom(typed string) (nick.Nickname, error) { return parseName(strings.T
 func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, bool) {
 	var best lease.Status
 	for _, key := range st.Lease().Owned(who) {
-		n := st.Lease().Name(key)
+		n := st.Lease().Nick(key)
 		if n.Display == lastKnown {
 			return n, true
 		}
@@ -134,7 +134,7 @@ func ReachableNick(st *fsm.State, who id.Identity, lastKnown string) (lease.Stat
 // appends a prefix of the identity's key.
 func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 	n, err := parseName(name)
-	if now := st.Lease().Name(n.Key); err == nil && now.State != lease.Free && now.Owner != who {
+	if now := st.Lease().Nick(n.Key); err == nil && now.State != lease.Free && now.Owner != who {
 		return nickWithKey(name, who)
 	}
 	return name

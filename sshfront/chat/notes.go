@@ -173,7 +173,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 	}
 	if len(st.Lease().Owned(r.ID)) == 0 {
 		n, _ := nick.Parse(r.Name)
-		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
+		if st.Lease().Nick(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
 			return "", nil
 		}
 	}

@@ -78,7 +78,7 @@ func (a Actor) ConversationWithFormerOwner(typed string) (place string, is bool)
 		return "", false
 	}
 	a.View(func(st *fsm.State) {
-		if was, ok := lastOwner(st, n.Key); ok && st.Lease().Name(n.Key).State == lease.Free {
+		if was, ok := lastOwner(st, n.Key); ok && st.Lease().Nick(n.Key).State == lease.Free {
 			place = room.Conversation(a.Who, was.ID)
 			is = a.hasConversationWith(st, was.ID)
 		}

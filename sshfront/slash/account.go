@@ -142,7 +142,7 @@ func completeUnusedName(c Call, _, word string) []string {
 	var names []string
 	c.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(c.Who) {
-			if n := st.Lease().Name(key); n.State != lease.Held && !n.Team {
+			if n := st.Lease().Nick(key); n.State != lease.Held && !n.Team {
 				names = append(names, n.Display)
 			}
 		}

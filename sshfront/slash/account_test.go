@@ -46,7 +46,7 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	}
 	wantState := func(want lease.State) {
 		t.Helper()
-		if n := w.State.Lease().Name("alice"); n.State != want {
+		if n := w.State.Lease().Nick("alice"); n.State != want {
 			t.Fatalf("alice is %+v", n)
 		}
 	}

@@ -271,7 +271,7 @@ func (s *nickSearch) matchingKeys(st *fsm.State, who id.Identity) (keys []string
 func (s *nickSearch) displayNames(st *fsm.State, keys []string) []string {
 	var used, unused []string
 	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
-		if n := st.Lease().Name(key); lookup.InUse(st, n.Ownership) {
+		if n := st.Lease().Nick(key); lookup.InUse(st, n.Ownership) {
 			used = append(used, n.Display)
 		} else {
 			unused = append(unused, n.Display)

@@ -152,7 +152,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	w.disconnect("bob")
-	if n := w.State.Lease().Name("robert"); n.State != lease.Grace {
+	if n := w.State.Lease().Nick("robert"); n.State != lease.Grace {
 		t.Fatalf("%+v", n)
 	}
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {

@@ -238,7 +238,7 @@ func newTeamBuilder(members int) *stateBuilder {
 
 func (b *stateBuilder) addTeamMember(user string) {
 	session, _ := b.login(user)
-	name := b.state.Lease().Name(user)
+	name := b.state.Lease().Nick(user)
 	b.addCommand(fsm.Allow{Identity: name.Owner})
 	b.addCommand(fsm.JoinTeam{Nick: name.Nick, Owner: name.Owner})
 	b.addCommand(fsm.Detach{Session: session, How: fsm.SaidBye})

@@ -80,7 +80,7 @@ func (b *stateBuilder) login(user string) (id.Session, id.Token) {
 	b.err = cmp.Or(b.err, err)
 	session := b.attach(id.Identity(ssh.FingerprintSHA256(rig.Key(user).PublicKey())), lease.Nick(name))
 	b.flush()
-	return session, b.state.Lease().Name(name.Key).Token
+	return session, b.state.Lease().Nick(name.Key).Token
 }
 
 func (b *stateBuilder) join(session id.Session, token id.Token, place string) {

@@ -287,7 +287,7 @@ func recordAdminOutputs(t *testing.T, state *fsm.State, index uint64, path strin
 	for _, user := range []string{"holder", "chief", "taker"} {
 		commands = append(commands, "key list early-"+user, "key list late-"+user)
 	}
-	for _, n := range state.Lease().Names() {
+	for _, n := range state.Lease().Nicks() {
 		commands = append(commands, "nick show "+n.Display, "nick history "+n.Display)
 	}
 	for _, room := range state.Rooms().Rooms() {

@@ -166,7 +166,7 @@ func (w *testCluster) recordRead(clientID int, proc process, prepare func(proces
 	proc.node.View(func(st *fsm.State) {
 		clock = st.Time()
 		for _, name := range slices.Concat(w.names, extraNicks) {
-			seen = append(seen, newObservedNick(name, st.Lease().Name(name), true))
+			seen = append(seen, newObservedNick(name, st.Lease().Nick(name), true))
 		}
 		lines = roomMessages(st)
 	})

@@ -94,7 +94,7 @@ func (w *testCluster) checkFinalState(h *History) {
 			if left := s.Lease().Sessions(); len(left) > 0 {
 				w.addProblem("%s: sessions remain after all clients left: %v", o.Name, left)
 			}
-			if left := s.Lease().Names(); len(left) > 0 {
+			if left := s.Lease().Nicks(); len(left) > 0 {
 				w.addProblem("%s: names remain after all grace periods ended: %+v", o.Name, left)
 			}
 		})

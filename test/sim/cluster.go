@@ -480,7 +480,7 @@ func Nick(s string) lease.Nick {
 // NickStatus returns the status of a nickname in this node's local state.
 func (n *Node) NickStatus(name string) lease.Status {
 	var st lease.Status
-	n.View(func(s *fsm.State) { st = s.Lease().Name(name) })
+	n.View(func(s *fsm.State) { st = s.Lease().Nick(name) })
 	return st
 }
 

@@ -56,7 +56,7 @@ func isArchiveWorkloadEvent(e turn.Event) bool {
 
 // userNicknames returns the nicknames in s, excluding those of package scribe's writers.
 func userNicknames(s *fsm.State) []lease.Status {
-	return slices.DeleteFunc(s.Lease().Names(), func(n lease.Status) bool { return scribe.IsWriterName(n.Nick.Key) })
+	return slices.DeleteFunc(s.Lease().Nicks(), func(n lease.Status) bool { return scribe.IsWriterName(n.Nick.Key) })
 }
 
 func (a *archiveChecker) maxAppliedIndex() id.Index {

@@ -77,7 +77,7 @@ func (s *testNode) pendingCommands(t *testing.T) (cs []fsm.Command) {
 }
 
 func (s *testNode) nickStatus(name string) (st lease.Status) {
-	s.machine.View(func(state *fsm.State) { st = state.Lease().Name(name) })
+	s.machine.View(func(state *fsm.State) { st = state.Lease().Nick(name) })
 	return st
 }
 

@@ -121,7 +121,7 @@ func (ss *Seats) syncFromState(s *Seat, session id.Session) {
 		var row lease.Session
 		row, exists = st.Lease().Session(session)
 		if exists {
-			name = st.Lease().Name(row.Nick)
+			name = st.Lease().Nick(row.Nick)
 		}
 	})
 	if s.updateFromSessionRecord(session, name, exists) {

@@ -146,7 +146,7 @@ func (m *accessModel) runUserCommand(t *rapid.T) {
 		return
 	}
 	s := rapid.SampledFrom(sessions).Draw(t, "session")
-	token, proof := m.State.Lease().Name(s.Nick).Token, keyring.Proof{1, byte(m.Index), byte(m.Index >> 8)}
+	token, proof := m.State.Lease().Nick(s.Nick).Token, keyring.Proof{1, byte(m.Index), byte(m.Index >> 8)}
 	own := rapid.SampledFrom(m.State.Keys().Prints(s.Identity)).Draw(t, "own key")
 	for _, c := range rapid.SampledFrom([][]fsm.Command{
 		{fsm.OpenCode{Session: s.ID, Token: token, Proof: proof}, fsm.AddKey{Key: m.drawKey(t), Proof: proof}},

@@ -177,7 +177,7 @@ func TestFailedAuditWriteReturnsNoLeaderError(t *testing.T) {
 func TestSecretsAreRedactedFromAuditAndLog(t *testing.T) {
 	f := newAuditedCluster(t)
 	code := keycode.New()
-	f.mustApply(inc2, fsm.OpenCode{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: f.State.Lease().Name("alice").Token, Proof: code.Proof(f.State.Cluster())})
+	f.mustApply(inc2, fsm.OpenCode{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: f.State.Lease().Nick("alice").Token, Proof: code.Proof(f.State.Cluster())})
 	commands, log := f.commandsWithLog(f)
 	try := func(args ...string) string {
 		var out bytes.Buffer

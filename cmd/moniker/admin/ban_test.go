@@ -186,7 +186,7 @@ func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	expectExactOutput(t, f.run(80, "nick rename ALICE anna"), 0, "alice is now called anna.\n", "")
-	if n := f.State.Lease().Name("anna"); n.Owner != alice || len(n.Live) != 2 || f.State.Lease().Name("alice").State != lease.Free {
+	if n := f.State.Lease().Nick("anna"); n.Owner != alice || len(n.Live) != 2 || f.State.Lease().Nick("alice").State != lease.Free {
 		t.Errorf("anna is %+v", n)
 	}
 	expectExactOutput(t, f.run(80, "nick rename anna mallory"), 1, "",

@@ -230,7 +230,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 			out.Identity = all[0]
 			out.Names = len(s.Lease().Owned(all[0]))
 			addresses = len(s.Origins().Of(all[0]).Addresses())
-			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
+			former = who.key.Print == "" && s.Lease().Nick(who.name.Key).State == lease.Free
 			_, known = s.Users().Get(all[0])
 			emptied = chat.RoomsErasedOnLeave(s, all[0])
 			remaining = chat.RemovedKeyWarnings(lang.English, s, all[0])

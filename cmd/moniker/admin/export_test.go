@@ -43,7 +43,7 @@ func newClusterWithUsers(t *testing.T) (*fakeCluster, []testUser) {
 }
 
 func (u testUser) apply(command func(id.Session, id.Token) fsm.Command) fsm.Answer {
-	return u.f.apply(inc1, command(u.session, u.f.State.Lease().Name(u.name).Token))
+	return u.f.apply(inc1, command(u.session, u.f.State.Lease().Nick(u.name).Token))
 }
 
 func (u testUser) join(name string) {

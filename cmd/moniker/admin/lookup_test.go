@@ -43,7 +43,7 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	if len(f.changes) > 0 {
 		t.Errorf("the state was changed by %+v", f.changes)
 	}
-	if n := f.State.Lease().Name("carol"); n.Owner != alice || n.State != lease.Held {
+	if n := f.State.Lease().Nick("carol"); n.Owner != alice || n.State != lease.Held {
 		t.Errorf("carol is %+v", n)
 	}
 	for _, line := range commands[2:4] {

@@ -62,7 +62,7 @@ func TestOperatorCanBlockAndUnblockNicks(t *testing.T) {
 func TestMessageDeleteRemovesAllMessagesOfUser(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
 	her := id.Session{Incarnation: inc3, Number: 21}
-	token := f.State.Lease().Name("mallory").Token
+	token := f.State.Lease().Nick("mallory").Token
 	for i := range 300 {
 		f.mustApply(inc3, fsm.Post{Session: her, Token: token, Room: "#lobby", Text: fmt.Sprint("buy ", i)})
 	}

@@ -61,7 +61,7 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 	names := []nickJSON{}
 	var groups [lease.Groups][]nickJSON // one slice per group of nicknames, because growing a single long slice would copy it while the state is locked
 	err := c.readStateInGroups(cmd.Context(), func(*fsm.State) {}, func(s *fsm.State, group int) {
-		for _, n := range s.Lease().NamesIn(group) {
+		for _, n := range s.Lease().NicksIn(group) {
 			groups[group] = append(groups[group], nickToJSON(s, n))
 		}
 	})

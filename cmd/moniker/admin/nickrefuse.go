@@ -29,7 +29,7 @@ func (c *call) runNickRefuse(cmd *cobra.Command, args []string) error {
 	if err := c.propose(cmd.Context(), fsm.RefuseName{Nick: lease.Nick(n), By: c.Who}, n.Display); err != nil {
 		return err
 	}
-	has := fsm.Query(c.node.View, func(s *fsm.State) lease.Status { return s.Lease().Name(n.Key) })
+	has := fsm.Query(c.node.View, func(s *fsm.State) lease.Status { return s.Lease().Nick(n.Key) })
 	if c.json {
 		return c.showJSON(refusedNickJSON{Nick: n.Display, By: nullString(c.Who), Since: c.now()})
 	}

@@ -196,7 +196,7 @@ func TestSessionListOutput(t *testing.T) {
 
 func TestSessionListShowsAwayUsers(t *testing.T) {
 	f := newPopulatedCluster(t)
-	alice := f.State.Lease().Name("alice")
+	alice := f.State.Lease().Nick("alice")
 	f.mustApply(alice.Live[0].Incarnation, fsm.SetAway{Session: alice.Live[0], Token: alice.Token, Away: true, Text: "lunch"})
 	f.advanceTime(4 * time.Second)
 	f.mustApply(0, fsm.Tick{})

@@ -79,7 +79,7 @@ func sessionToJSON(s *fsm.State, row lease.Session) sessionJSON {
 		away = new(millisUntil(s.Time(), a.At))
 	}
 	return sessionJSON{
-		ID: sessionID(s, row.ID), Nick: s.Lease().Name(row.Nick).Display, Identity: row.Identity, Key: row.Print(),
+		ID: sessionID(s, row.ID), Nick: s.Lease().Nick(row.Nick).Display, Identity: row.Identity, Key: row.Print(),
 		Node: nodeName(s, row.ID.Incarnation), Since: timestamp(row.Wall), LastHeardMillis: millisUntil(s.Time(), heard), Away: away,
 		Address: nullString(s.Origins().Of(row.Identity).Address(row.ID)), Purpose: nullString(row.For.String()),
 	}
@@ -109,7 +109,7 @@ func (c *call) runSessionKick(cmd *cobra.Command, args []string) error {
 		return cli.Failf("To list all sessions: moniker admin session list", "there is no session %s.", arg)
 	}
 	was := found[0]
-	name := fsm.Query(c.node.View, func(s *fsm.State) string { return s.Lease().Name(was.Nick).Display })
+	name := fsm.Query(c.node.View, func(s *fsm.State) string { return s.Lease().Nick(was.Nick).Display })
 	if err := c.propose(cmd.Context(), fsm.Kick{Session: was.ID, By: c.Who}, "session "+arg); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (c *call) runSessionKick(cmd *cobra.Command, args []string) error {
 	var nodes []string
 	registered := false
 	c.node.View(func(s *fsm.State) {
-		now := s.Lease().Name(was.Nick)
+		now := s.Lease().Nick(was.Nick)
 		if now.State == lease.Free || now.Owner != was.Identity {
 			return
 		}

@@ -22,7 +22,7 @@ func TestTeamListShowsWhoCanBeReached(t *testing.T) {
 	number := uint64(100)
 	logIn := func(name string, purpose fsm.Purpose, build func(id.Session, id.Token) fsm.Command) id.Session {
 		number++
-		s, n := id.Session{Incarnation: inc3, Number: number}, f.State.Lease().Name(name)
+		s, n := id.Session{Incarnation: inc3, Number: number}, f.State.Lease().Nick(name)
 		a := f.apply(s.Incarnation, fsm.Attach{Session: s, Identity: n.Owner, Nick: n.Nick, For: purpose})
 		f.mustApply(s.Incarnation, build(s, a.Token))
 		return s

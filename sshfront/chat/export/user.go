@@ -57,7 +57,7 @@ func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
 	}
 	_, p.Bot = s.Bots().Get(who)
 	for _, nick := range s.Lease().Owned(who) {
-		n := s.Lease().Name(nick)
+		n := s.Lease().Nick(nick)
 		p.Names = append(p.Names, nickRecord{n.Display, record.StateName(n.State), n.Registered, record.Time(n.Wall)})
 	}
 	for _, k := range s.Keys().Of(who) {

@@ -105,7 +105,7 @@ func (a *Attachment) Named() bool { return a.name.Key != "" }
 // alice, because only /nick changes the spelling.
 func (a *Attachment) SetName(n lease.Nick) {
 	a.client.host.View(func(st *fsm.State) {
-		if is := st.Lease().Name(n.Key); is.Owner == a.client.who {
+		if is := st.Lease().Nick(n.Key); is.Owner == a.client.who {
 			n = is.Nick
 		}
 	})

@@ -308,7 +308,7 @@ func (c *Client) DefaultName() (name lease.Nick) {
 	c.host.View(func(st *fsm.State) {
 		requested, _ := chat.ParseNickToClaim(st, c.who, user)
 		for _, key := range st.Lease().Owned(c.who) {
-			switch n := st.Lease().Name(key); {
+			switch n := st.Lease().Nick(key); {
 			case key == requested.Key:
 				name = n.Nick
 				return

@@ -91,7 +91,7 @@ func (c *Client) fallbackNick() lease.Nick {
 	c.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(c.who) {
 			if isFallbackNick(key) {
-				name = st.Lease().Name(key).Nick
+				name = st.Lease().Nick(key).Nick
 			}
 		}
 	})

@@ -27,7 +27,7 @@ func Owner(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 // OwnerWithoutLegacyLookAlikes returns the status of nickname n or of an owned look-alike. Unlike Owner, it skips
 // look-alikes that were stored by earlier releases, which makes it fast enough to call for each word of a message.
 func OwnerWithoutLegacyLookAlikes(st *fsm.State, n lease.Nick) (lease.Status, bool) {
-	if owned := st.Lease().Name(n.Key); owned.State != lease.Free {
+	if owned := st.Lease().Nick(n.Key); owned.State != lease.Free {
 		return owned, true
 	}
 	return st.Lease().Conflict(n, "")

@@ -112,7 +112,7 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 	var owned []string
 	u.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(u.Who) {
-			owned = append(owned, st.Lease().Name(key).Display)
+			owned = append(owned, st.Lease().Nick(key).Display)
 		}
 	})
 	if u.Who.Guest() {
@@ -128,7 +128,7 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 // SessionEnded explains why the cluster has ended the session.
 func (u User) SessionEnded(w turn.Cause) string {
 	name := u.Name.Display
-	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Name(u.Name.Key).Owner == u.Who })
+	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Nick(u.Name.Key).Owner == u.Who })
 	switch {
 	case w == turn.KeyGone:
 		return u.Lang.Text("Your key was removed. This session has ended.")
@@ -156,7 +156,7 @@ func (u User) NameKept() string {
 	registered := false
 	u.View(func(st *fsm.State) {
 		grace = st.Settings().Span(setting.LeaseGrace)
-		registered = st.Lease().Name(u.Name.Key).Registered
+		registered = st.Lease().Nick(u.Name.Key).Registered
 	})
 	if registered {
 		return u.Lang.Text("%s is registered: it stays yours.", name)
@@ -172,7 +172,7 @@ func (u User) NameAfter(released bool, err error) string {
 	if err != nil && released {
 		return u.Lang.Text("It is not known yet whether %s is free.", name)
 	}
-	now := fsm.Query(u.View, func(st *fsm.State) lease.Status { return st.Lease().Name(u.Name.Key) })
+	now := fsm.Query(u.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(u.Name.Key) })
 	switch {
 	case err != nil:
 		return u.NameKept()

@@ -74,9 +74,9 @@ func isLoginPlaceAmbiguous(st *fsm.State, who id.Identity, key string) bool {
 func suggestNick(st *fsm.State, who id.Identity, wanted lease.Nick) (name string, ok bool) {
 	switch owned := st.Lease().Owned(who); {
 	case slices.Contains(owned, wanted.Key):
-		return st.Lease().Name(wanted.Key).Display, true
+		return st.Lease().Nick(wanted.Key).Display, true
 	case int64(len(owned)) >= st.Settings().Get(setting.LimitNames):
-		return st.Lease().Name(owned[0]).Display, true
+		return st.Lease().Nick(owned[0]).Display, true
 	case wanted.Key == "":
 		return "", false
 	}

@@ -151,7 +151,7 @@ func runActions(t *testing.T, all []action) string {
 // apply applies a command on the leader and ignores the result.
 func (e *testEnv) apply(c fsm.Command) { e.cluster.Apply(leaderNode, c) }
 
-func (e *testEnv) token(name string) id.Token { return e.cluster.Leader.Lease().Name(name).Token }
+func (e *testEnv) token(name string) id.Token { return e.cluster.Leader.Lease().Nick(name).Token }
 
 func (e *testEnv) nextWord(prefix string) string {
 	e.words++
@@ -207,7 +207,7 @@ func (e *testEnv) checkInvariants() {
 			}
 		}
 	}
-	for _, n := range e.cluster.Leader.Lease().Names() {
+	for _, n := range e.cluster.Leader.Lease().Nicks() {
 		if typedWordPattern.MatchString(n.Display) {
 			e.recordViolation("%s was typed before a name was asked for, and is one", n.Display)
 		}

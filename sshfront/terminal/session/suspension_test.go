@@ -79,7 +79,7 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 		synctest.Wait()
 		r.cluster.CatchUp(fakecluster.CatchUpWithAllEvents)
 		synctest.Wait()
-		if name := r.cluster.Leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
+		if name := r.cluster.Leader.Lease().Nick("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
 			t.Errorf("the nickname is %+v", name)
 		}
 	})

@@ -92,7 +92,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			t.bannedRooms[n.Place] = n.Banned // Remember the ban, so that the user is notified when it is lifted.
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
-		for _, sid := range texts.TerminalSessions(st, st.Lease().Name(t.user.Name().Key).Live) {
+		for _, sid := range texts.TerminalSessions(st, st.Lease().Nick(t.user.Name().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
 				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), row.Wall, slash.Silence(st, sid)})
 			}

@@ -206,7 +206,7 @@ func (t *Timeline) renameNotice(e *turn.Event) string {
 	stillUsesOld := false
 	t.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(e.Identity) {
-			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(texts.TerminalSessions(st, n.Live)) > 0 {
+			if n := st.Lease().Nick(key); n.Display == e.Old && key != e.Key && len(texts.TerminalSessions(st, n.Live)) > 0 {
 				stillUsesOld = true
 			}
 		}

@@ -76,7 +76,7 @@ var chatActions = []chatAction{
 	}},
 	{"/back", `"do":"back"`, 0, func(_ *actionFixture, st *fsm.State) bool { _, away := st.Away(testkey.ID("alice")); return !away }},
 	{"/nick {arg}", `"do":"nick","nick":"{arg}"`, 0, func(_ *actionFixture, st *fsm.State) bool {
-		return st.Lease().Name(actionArg).Owner == testkey.ID("alice")
+		return st.Lease().Nick(actionArg).Owner == testkey.ID("alice")
 	}},
 	{"", `"do":"offer"`, 0, func(_ *actionFixture, st *fsm.State) bool { _, is := st.Bots().Get(testkey.ID("alice")); return is }},
 }

@@ -77,7 +77,7 @@ func checkSuspendedUserResumesWithNewNickname(s *fronttest.Fixture) {
 	s.ApplyAdmin(fsm.JoinTeam{Nick: fake.Name("ali"), Owner: testkey.ID("alice")})
 	link.Resume()
 	s.Wait(time.Minute)
-	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Name("ali").Live), 1)
+	s.AssertEqual("sessions on the new name", len(s.Cluster.Leader.Lease().Nick("ali").Live), 1)
 }
 
 func TestKeyNotOnAllowlistCannotRedeemPairingCode(t *testing.T) {

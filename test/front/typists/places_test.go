@@ -307,7 +307,7 @@ func (r *placeSim) doBobStep(s placeStep) {
 		defer synctest.Wait()
 		return r.w.Apply(r.w.N2.Inc, c)
 	}
-	me, token := r.bobSession, r.w.Leader.Lease().Name("bob").Token
+	me, token := r.bobSession, r.w.Leader.Lease().Nick("bob").Token
 	alice, place := testkey.ID("alice"), resolvePlace(s.Place)
 	join := fsm.Join{Session: me, Token: token, Room: placeRoom, Skeletons: [2]string{"ops", "ops"}}
 	kick := fsm.RoomKick{Session: me, Token: token, Room: placeRoom, Who: alice}

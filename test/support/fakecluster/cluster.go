@@ -321,7 +321,7 @@ func (w *Cluster) ExpireEvicted(place string) {
 
 // NickStatus returns the current lease status of a nickname.
 func (w *Cluster) NickStatus(key string) lease.Status {
-	return fsm.Query(w.N1.View, func(st *fsm.State) lease.Status { return st.Lease().Name(key) })
+	return fsm.Query(w.N1.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(key) })
 }
 
 // Seats returns the seats of both nodes, oldest first.

@@ -181,7 +181,7 @@ func (s *Seat) syncWithState() {
 		var row lease.Session
 		row, live = st.Lease().Session(session)
 		if live {
-			name = st.Lease().Name(row.Nick)
+			name = st.Lease().Nick(row.Nick)
 		}
 	})
 	s.Mu.Lock()

@@ -90,7 +90,7 @@ func formatArchiveStatus(a *cluster.ArchiveReport) string {
 func listActiveNicks(n PageNode) (names []pageNickRow, more bool) {
 	for group := 0; group < lease.Groups && len(names) <= maxNicksShown; group++ { // collect more than the limit to detect truncation
 		n.View(func(s *fsm.State) {
-			for _, name := range s.Lease().NamesIn(group) {
+			for _, name := range s.Lease().NicksIn(group) {
 				if name.State == lease.Held || name.State == lease.Grace {
 					names = append(names, nickRow(s, name))
 				}

@@ -180,7 +180,7 @@ func TestLoginRetriesWhenKeyChangesOwnerInFlight(t *testing.T) {
 	var tok id.Token
 	her := id.Session{}
 	w.N1.View(func(st *fsm.State) {
-		n := st.Lease().Name("alice")
+		n := st.Lease().Nick("alice")
 		tok, her = n.Token, n.Live[0]
 	})
 	w.MustApply(w.N1.Inc, fsm.OpenCode{Session: her, Token: tok, Proof: keyring.Proof{1}})

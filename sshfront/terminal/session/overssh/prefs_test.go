@@ -117,7 +117,7 @@ func TestUnknownSettingsAreHarmless(t *testing.T) {
 	var s fsm.SetOwn
 	w.N1.View(func(st *fsm.State) {
 		s.Session = st.Lease().Of(testkey.ID("alice"))[0]
-		s.Token = st.Lease().Name("alice").Token
+		s.Token = st.Lease().Nick("alice").Token
 	})
 	s.Name, s.Value = profile.Zone, "Mars/Olympus"
 	w.MustApply(w.N1.Inc, s)
