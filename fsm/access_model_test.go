@@ -147,9 +147,9 @@ func (g *logGenerator) randomAccessCommand() Command {
 	all := []Command{
 		Allow{Identity: who}, Allow{Identity: who}, Disallow{Identity: who}, AddOperator{Identity: who}, RemoveOperator{who},
 		RemoveOperator{who}, g.randomAttach(upgradedIncA), g.randomAttach(upgradedIncA), g.randomKeyCommand(s),
-		g.randomKeyCommand(s), g.randomKeyCommand(s), ReserveName{g.randomNick(), who, ""},
-		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepName{s, g.randomToken(s), false}, ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key},
-		FreeName{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameName{g.randomNick().Key, g.randomNick(), ""},
+		g.randomKeyCommand(s), g.randomKeyCommand(s), ReserveNick{g.randomNick(), who, ""},
+		Release{Session: s}, Detach{Session: s}, Claim{s, g.randomNick()}, KeepNick{s, g.randomToken(s), false}, ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key},
+		FreeNick{Key: g.randomNick().Key}, SetKept{Key: g.randomNick().Key}, RenameNick{g.randomNick().Key, g.randomNick(), ""},
 		AssignKey{who, key, ""}, AssignKey{who, key, ""}, RevokeKey{who, key, ""}, RevokeKey{who, who.First(), ""},
 		ForgetUser{Who: who}, g.randomLevel4Command(), g.randomLevel4Command(), g.randomLevel4Command(),
 		SetPush{s, g.randomToken(s), profile.On, fmt.Sprint("topic", g.s.Applied())},

@@ -156,7 +156,7 @@ func TestUpgradePreservesAllowlistNotes(t *testing.T) {
 	want, _ := st.s.Listing(phone)
 	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: alice.First()})
 	st.mustApply(upgradedIncA, Allow{Identity: tablet.Own()})
-	st.mustApply(upgradedIncA, ReserveName{Nick: nick("bob"), Owner: bob})
+	st.mustApply(upgradedIncA, ReserveNick{Nick: nick("bob"), Owner: bob})
 	st.mustApply(upgradedIncA, AssignKey{Who: bob, Key: tablet}) // the tablet key now belongs to bob, so its own allowlist entry has no effect
 	st.wantAllowedKeys(phone)
 	st.advanceTime(id.Second)

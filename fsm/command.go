@@ -32,10 +32,10 @@ const (
 	KindSetRole
 	KindRemoveMember
 	KindKick
-	KindFreeName
-	KindKeepName
+	KindFreeNick
+	KindKeepNick
 	KindReleaseUnusedNick
-	KindReserveName
+	KindReserveNick
 	KindSetKept
 	KindSetOwn
 	KindSetIgnored
@@ -58,7 +58,7 @@ const (
 	KindUnban
 	KindAllow
 	KindDisallow
-	KindRenameName
+	KindRenameNick
 	KindSetMotd
 	KindRaiseLevel
 	KindBeginAuditEntry
@@ -70,8 +70,8 @@ const (
 	KindSetBot
 	KindMarkBot
 	KindCallBot
-	KindRefuseName
-	KindPermitName
+	KindRefuseNick
+	KindPermitNick
 	KindClear
 	KindRoomClear
 	KindSetRegistered
@@ -136,10 +136,10 @@ var commandSpecs = [...]struct {
 	KindSetRole:           {SetRole{}, 1},
 	KindRemoveMember:      {RemoveMember{}, 1},
 	KindKick:              {Kick{}, 1},
-	KindFreeName:          {FreeName{}, 1},
-	KindKeepName:          {KeepName{}, 1},
+	KindFreeNick:          {FreeNick{}, 1},
+	KindKeepNick:          {KeepNick{}, 1},
 	KindReleaseUnusedNick: {ReleaseUnusedNick{}, 1},
-	KindReserveName:       {ReserveName{}, 1},
+	KindReserveNick:       {ReserveNick{}, 1},
 	KindSetKept:           {SetKept{}, 1},
 	KindSetOwn:            {SetOwn{}, 1},
 	KindSetIgnored:        {SetIgnored{}, 1},
@@ -162,7 +162,7 @@ var commandSpecs = [...]struct {
 	KindUnban:             {Unban{}, 1},
 	KindAllow:             {Allow{}, 1},
 	KindDisallow:          {Disallow{}, 1},
-	KindRenameName:        {RenameName{}, 1},
+	KindRenameNick:        {RenameNick{}, 1},
 	KindSetMotd:           {SetMotd{}, 1},
 	KindRaiseLevel:        {RaiseLevel{}, 1},
 	KindBeginAuditEntry:   {BeginAuditEntry{}, 2},
@@ -174,8 +174,8 @@ var commandSpecs = [...]struct {
 	KindSetBot:            {SetBot{}, 2},
 	KindMarkBot:           {MarkBot{}, 2},
 	KindCallBot:           {CallBot{}, 2},
-	KindRefuseName:        {RefuseName{}, 2},
-	KindPermitName:        {PermitName{}, 2},
+	KindRefuseNick:        {RefuseNick{}, 2},
+	KindPermitNick:        {PermitNick{}, 2},
 	KindClear:             {Clear{}, 2},
 	KindRoomClear:         {RoomClear{}, 2},
 	KindSetRegistered:     {SetRegistered{}, 2},

@@ -156,7 +156,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	zoe.mustApply(OpenCode{Proof: keyring.Proof{1}})
 	st.mustApply(upgradedIncA, AddKey{early.who.First(), keyring.Proof{1}})
 	st.mustApply(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 900), Identity: zoe.who, Nick: nick("zoe2"), Address: "192.0.2.77"})
-	st.mustApply(upgradedIncA, RenameName{"zoe2", nick("zoe3"), ""})
+	st.mustApply(upgradedIncA, RenameNick{"zoe2", nick("zoe3"), ""})
 	st.mustApply(upgradedIncB, Attach{Session: sessionID(upgradedIncB, 900), Identity: zoe.who, Nick: nick("zoe")})
 	st.mustApply(0, Exit{upgradedIncB}) // the session on this node remains until the next Tick
 	st.mustApply(upgradedIncA, LearnHostKey{early.who.First(), "SHA256:h", "n1"})
@@ -177,7 +177,7 @@ func TestOnlyErasureRecordRemainsAfterUserIsErased(t *testing.T) {
 	al.mustApply(SetIgnored{Who: zoe.who, On: true})
 	for _, c := range []sessionCommand{
 		React{Place: "#r", Of: stays, Text: "+1", On: true}, React{Place: "#r", Of: stays, Text: "zsecret", On: true},
-		KeepName{Keep: true}, OpenCode{Proof: keyring.Proof{2}}, SetOwn{Name: profile.Bio, Value: "zsecret"}, SetIgnored{Who: bo.who, On: true},
+		KeepNick{Keep: true}, OpenCode{Proof: keyring.Proof{2}}, SetOwn{Name: profile.Bio, Value: "zsecret"}, SetIgnored{Who: bo.who, On: true},
 		SetAway{Away: true, Text: "zsecret"}, SetIdle{Idle: true}, KeepDraft{Draft: draftText("#r", "zsecret")},
 		SetBot{Bot: true, Commands: []bot.Command{{Name: "zsecret"}}}, SetTopic{Room: "#r", Text: "zsecret"},
 		RoomKick{Room: "#r", Who: bo.who, Reason: "zsecret"}, Invite{Room: "#r", Who: bo.who},

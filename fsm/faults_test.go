@@ -199,7 +199,7 @@ func allowLookAlikeNicks(r *faultyReplica, e Entry) Outcome {
 		case Claim:
 			c.Nick = resetSkeletons(c.Nick)
 			p.Command = c
-		case ReserveName:
+		case ReserveNick:
 			c.Nick = resetSkeletons(c.Nick)
 			p.Command = c
 		}

@@ -67,7 +67,7 @@ func TestGuestDataIsRemovedWhenSessionEnds(t *testing.T) {
 		"/quit":              func(st *harness, s id.Session) { st.mustApply(incA, Release{Session: s}) },
 		"the connection":     func(st *harness, s id.Session) { st.mustApply(incA, Detach{Session: s}) },
 		"an operator, kicks": func(st *harness, s id.Session) { st.mustApply(incB, Kick{s, alice}) },
-		"an operator, frees": func(st *harness, s id.Session) { st.mustApply(incB, FreeName{"carol", alice}) },
+		"an operator, frees": func(st *harness, s id.Session) { st.mustApply(incB, FreeNick{"carol", alice}) },
 		"the node stops":     func(st *harness, s id.Session) { st.mustApply(0, Exit{incA}) },
 		"the node begins anew": func(st *harness, s id.Session) {
 			st.mustApply(0, Register{Node: nodeA, Incarnation: 7, Replaces: incA, Version: Newest})
@@ -151,11 +151,11 @@ func TestGuestLoginObeysSettingAndLimit(t *testing.T) {
 // Guests cannot register nicknames, add keys or become operators.
 func TestGuestCannotUseFeaturesThatRequireKey(t *testing.T) {
 	st, guestSession, token := newHarnessWithGuest(t)
-	st.wantRefused(incA, KeepName{guestSession, token, true}, NoKey)
+	st.wantRefused(incA, KeepNick{guestSession, token, true}, NoKey)
 	st.wantRefused(incA, OpenCode{guestSession, token, keyring.Proof{1}}, NoKey)
 	st.wantRefused(incA, AddOperator{carol, "", ""}, NoKey)
 	st.wantRefused(incA, SetKept{"carol", true, alice}, NoKey)
-	st.wantRefused(incA, ReserveName{nick("cara"), carol, alice}, NoKey)
+	st.wantRefused(incA, ReserveNick{nick("cara"), carol, alice}, NoKey)
 	aliceToken := st.s.Lease().Nick("alice").Token
 	st.mustApply(incB, OpenCode{sessionID(incB, 1), aliceToken, keyring.Proof{1}})
 	st.wantRefused(incA, AddKey{carol.First(), keyring.Proof{1}}, NoKey)

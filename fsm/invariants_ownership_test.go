@@ -220,8 +220,8 @@ func TestEndedIncarnationIsRefused(t *testing.T) {
 					Post{Session: s, Token: token, Room: "#lobby", Text: "ghost"}, joinCommand(s, token, "#r"), Part{s, token, "#lobby"},
 					SetSetting{setting.LimitNames, 3, alice}, AddOperator{alice, "x", ""}, RemoveOperator{alice},
 					MakeToken{ID: "u", Role: 1, TTL: 1}, RevokeToken{"t"}, AddMember{"t", "n", "x", "y", ""},
-					SetRole{nodeB, 2}, RemoveMember{nodeB}, Kick{sessionID(incB, 1), alice}, FreeName{"alice", alice},
-					KeepName{s, token, true}, ReleaseUnusedNick{s, token, "alice"}, ReserveName{nick("x"), alice, ""}, SetKept{"alice", true, ""},
+					SetRole{nodeB, 2}, RemoveMember{nodeB}, Kick{sessionID(incB, 1), alice}, FreeNick{"alice", alice},
+					KeepNick{s, token, true}, ReleaseUnusedNick{s, token, "alice"}, ReserveNick{nick("x"), alice, ""}, SetKept{"alice", true, ""},
 					Renew{Incarnation: incA, Counter: 99}, Exit{incA},
 				} {
 					st.wantRefused(incA, c, Stale)

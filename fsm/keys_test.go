@@ -45,7 +45,7 @@ func TestAddedKeyAuthenticatesSameUser(t *testing.T) {
 		t.Fatal("a key of hers was made an operator's, and she is none")
 	}
 	st.mustApply(incA, RemoveOperator{phone.Own()})
-	st.mustApply(incA, ReserveName{nick("al"), phone.Own(), ""})
+	st.mustApply(incA, ReserveNick{nick("al"), phone.Own(), ""})
 	st.wantNick("al", lease.Reserved, alice)
 	st.reloadFromSnapshot()
 	st.mustApply(incB, attachWithKey(sessionID(incB, 3), alice, phone, "alice"))
@@ -59,7 +59,7 @@ func TestAddingKeyDeletesItsFormerIdentity(t *testing.T) {
 	own := st.attach(phoneSession, phone.Own(), nick("stray")).Token
 	st.mustApply(incB, joinCommand(phoneSession, own, "#strays"))
 	st.mustApply(incB, Post{Session: phoneSession, Token: own, To: "alice", Text: "psst"})
-	st.mustApply(incB, KeepName{phoneSession, own, true})
+	st.mustApply(incB, KeepNick{phoneSession, own, true})
 	st.mustApply(incB, OpenCode{phoneSession, own, keyring.Proof{9}})
 	st.mustApply(incA, OpenCode{aliceSession, token, keyring.Proof{1}})
 	st.mustApply(incB, AddKey{phone, keyring.Proof{1}})
@@ -255,9 +255,9 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st.wantRefused(incA, AssignKey{id.Guest("1"), phone, ""}, NoKey)
 	st.wantRefused(incA, AssignKey{alice, id.Guest("1").First(), ""}, NoKey)
 	token := st.s.Lease().Nick("stray").Token
-	st.mustApply(incB, KeepName{phoneSession, token, true})
+	st.mustApply(incB, KeepNick{phoneSession, token, true})
 	st.wantRefused(incA, AssignKey{alice, phone, ""}, Taken)
-	st.mustApply(incB, KeepName{phoneSession, token, false})
+	st.mustApply(incB, KeepNick{phoneSession, token, false})
 	st.mustApply(incA, Ban{What: ban.Out, Subject: "SHA256:banned"})
 	st.wantRefused(incA, AssignKey{alice, "SHA256:banned", ""}, Banned)
 	st.mustApply(incA, AddOperator{phone.Own(), "", ""})

@@ -122,7 +122,7 @@ func (w *level1Workload) randomLevel1Command() Command {
 	case 11:
 		return AddKey{id.Fingerprint(fmt.Sprintf("SHA256:key%d", w.rand.IntN(9))), keyring.Proof{byte(1 + w.rand.IntN(3))}}
 	case 12:
-		return KeepName{s, token, w.oneIn(2)}
+		return KeepNick{s, token, w.oneIn(2)}
 	case 13:
 		return SetIgnored{s, token, w.randomIdentity(), !w.oneIn(3)}
 	case 14:

@@ -185,13 +185,13 @@ func (w *level2Workload) randomOperatorCommand(row lease.Session) Command {
 		act = oneOf(w, acts...).ID
 	}
 	return oneOf[Command](w,
-		AddOperator{who, "note", by}, RemoveOperator{who}, Kick{row.ID, by}, FreeName{row.Nick, by},
-		ReserveName{w.randomNick(), who, by}, SetKept{row.Nick, w.oneIn(2), by}, RenameName{row.Nick, w.randomNick(), by},
+		AddOperator{who, "note", by}, RemoveOperator{who}, Kick{row.ID, by}, FreeNick{row.Nick, by},
+		ReserveNick{w.randomNick(), who, by}, SetKept{row.Nick, w.oneIn(2), by}, RenameNick{row.Nick, w.randomNick(), by},
 		Ban{oneOf(w, ban.Out, ban.Mute), string(who), id.Minute, "why", by}, Unban{ban.Mute, string(who), by},
 		Allow{who, "note", by}, Disallow{who, by}, SetMotd{oneOf(w, "", "maintenance"), by},
 		BeginAuditEntry{by, "192.0.2.7", 1000, "carol", "ban add mallory"}, EndAuditEntry{act, audit.Result{Exit: 1, Error: "no"}},
 		AssignKey{who, w.randomKey(), by}, RevokeKey{who, oneOf(w, w.randomKey(), who.First()), by}, MarkBot{who, !w.oneIn(3), by},
-		RefuseName{w.randomNick(), by}, PermitName{w.randomNick().Key, by}, Clear{oneOf(w, "", w.randomRoom()), who, by, 0},
+		RefuseNick{w.randomNick(), by}, PermitNick{w.randomNick().Key, by}, Clear{oneOf(w, "", w.randomRoom()), who, by, 0},
 	)
 }
 

@@ -232,7 +232,7 @@ func TestCallToMutedBotIsRefusedAtLevel3(t *testing.T) {
 func TestEndingExecSessionPreservesLastSeenAndNotices(t *testing.T) {
 	for name, end := range map[string]func(*harness, testUser){
 		"kick":      func(st *harness, v testUser) { st.mustApply(v.s.Incarnation, Kick{Session: v.s}) },
-		"free name": func(st *harness, v testUser) { st.mustApply(v.s.Incarnation, FreeName{Key: nick("bob").Key}) },
+		"free name": func(st *harness, v testUser) { st.mustApply(v.s.Incarnation, FreeNick{Key: nick("bob").Key}) },
 		"node stop": func(st *harness, v testUser) {
 			st.mustApply(0, Exit{Incarnation: v.s.Incarnation})
 			st.mustApply(0, Tick{})

@@ -67,7 +67,7 @@ type kindAndCode struct {
 // level4Refusals returns the refusals that level 4 added.
 func level4Refusals() []kindAndCode {
 	return []kindAndCode{
-		{KindKeepName, OfTeam}, {KindReleaseUnusedNick, OfTeam}, {KindSetKept, OfTeam}, {KindFreeName, OfTeam}, {KindRenameName, OfTeam},
+		{KindKeepNick, OfTeam}, {KindReleaseUnusedNick, OfTeam}, {KindSetKept, OfTeam}, {KindFreeNick, OfTeam}, {KindRenameNick, OfTeam},
 		{KindAddKey, OfTeam}, {KindAssignKey, OfTeam}, {KindJoinTeam, Taken}, {KindLeaveTeam, NotThere},
 		{KindAllow, KeyDenied}, {KindAllow, TooMany}, {KindDisallow, NotThere}, {KindDisallowKey, NotThere},
 		{KindAttach, NotAllowed}, {KindOpenCode, NotAllowed}, {KindForgetSelf, NoForget},
@@ -264,8 +264,8 @@ func (w *level4Workload) randomAccessCommand() Command {
 		allow, allow, allow, allow, Disallow{key.Own(), by}, DisallowKey{key, by},
 		JoinTeam{name, who, by}, JoinTeam{name, key.Own(), by}, LeaveTeam{who, by},
 		AssignKey{who, oneOf(w.level2Workload, otherKey, w.randomKey()), by}, RevokeKey{who, key, by}, AddKey{key, w.proof},
-		oneOf[Command](w.level2Workload, SetKept{name.Key, w.oneIn(2), by}, FreeName{name.Key, by}, ReserveName{name, who, by}),
-		RenameName{name.Key, w.randomNickOf(who), by}, MarkBot{who, w.oneIn(2), by},
+		oneOf[Command](w.level2Workload, SetKept{name.Key, w.oneIn(2), by}, FreeNick{name.Key, by}, ReserveNick{name, who, by}),
+		RenameNick{name.Key, w.randomNickOf(who), by}, MarkBot{who, w.oneIn(2), by},
 	)
 }
 
@@ -290,7 +290,7 @@ func (w *level4Workload) randomAccountCommand(row lease.Session) Command {
 		return ForgetSelf{s, token}
 	}
 	return oneOf[Command](w.level2Workload,
-		KeepName{s, token, w.oneIn(2)}, ReleaseUnusedNick{s, token, name.Key}, Claim{s, name}, RemoveKey{s, token, row.Print()},
+		KeepNick{s, token, w.oneIn(2)}, ReleaseUnusedNick{s, token, name.Key}, Claim{s, name}, RemoveKey{s, token, row.Print()},
 		Release{Session: s}, Detach{Session: s},
 	)
 }

@@ -117,7 +117,7 @@ func (w level5Workload) applyRareLevel5Cases() {
 	// Carol joins a default room at her first login. Dave cannot, because it needs a registered nickname.
 	w.apply(defaultRoomCommand(place, true), defaultRoomCommand("#other", true), AddOperator{carol, "", ""})
 	s, token := w.logIn(carol)
-	w.apply(KeepName{s, token, true}, SetRegistered{s, token, place, true}, RoomRetain{s, token, place, id.Day})
+	w.apply(KeepNick{s, token, true}, SetRegistered{s, token, place, true}, RoomRetain{s, token, place, id.Day})
 	w.logIn(dave)
 	w.apply(RoomBan{s, token, place, ban.Mute, dave, 0, ""}, RoomUnban{s, token, place, ban.Mute, dave}, RemoveOperator{carol})
 

@@ -65,7 +65,7 @@ func TestRegisteredOnlyModeRefusesUnregisteredUsers(t *testing.T) {
 	ct := st.attach(c, carol, nick("carol")).Token
 	st.wantRefused(upgradedIncB, joinCommand(c, ct, "#r"), Unregistered)
 	st.mustApply(upgradedIncB, Post{Session: b, Token: bt, Room: room.Lobby, Text: "elsewhere"})
-	st.mustApply(upgradedIncB, KeepName{b, bt, true})
+	st.mustApply(upgradedIncB, KeepNick{b, bt, true})
 	st.mustApply(upgradedIncB, Post{Session: b, Token: bt, Room: "#r", Text: "registered"})
 	st.wantRefused(upgradedIncB, SetRegistered{b, bt, "#r", false}, NotOperator)
 	st.mustApply(upgradedIncA, SetRegistered{a, at, "#r", false})
@@ -82,19 +82,19 @@ func TestBlockedNickCannotBeClaimedUntilPermitted(t *testing.T) {
 	a, b, _, _ := st.createRoomWithAliceAndBob()
 	bad := nickWithSkeletons("sh1thead", "shithead")
 	st.mustApply(upgradedIncB, Claim{b, bad})
-	st.mustApply(upgradedIncA, RenameName{"sh1thead", nick("guest7"), ""})
+	st.mustApply(upgradedIncA, RenameNick{"sh1thead", nick("guest7"), ""})
 	st.wantRefused(upgradedIncB, Claim{b, bad}, Unwanted) // this claim would undo the operator's rename
 	st.wantRefused(upgradedIncB, Claim{b, nickWithSkeletons("shithead", "shithead")}, Unwanted)
 	st.mustApply(upgradedIncA, Claim{a, bad}) // the nickname is blocked only for bob
-	st.mustApply(upgradedIncA, RefuseName{bad, alice})
+	st.mustApply(upgradedIncA, RefuseNick{bad, alice})
 	st.reloadFromSnapshot()
 	st.mustApply(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 2), Identity: alice, Nick: bad}) // the current owner retains a blocked nickname
-	st.mustApply(upgradedIncA, FreeName{"sh1thead", ""})
+	st.mustApply(upgradedIncA, FreeNick{"sh1thead", ""})
 	st.wantRefused(upgradedIncA, Attach{Session: sessionID(upgradedIncA, 3), Identity: alice, Nick: bad}, Unwanted)
-	st.mustApply(upgradedIncA, ReserveName{bad, "SHA256:carol", ""}) // an operator can reserve a blocked nickname
-	st.mustApply(upgradedIncA, FreeName{"sh1thead", ""})
-	st.mustApply(upgradedIncA, PermitName{"sh1thead", ""})
-	st.wantRefused(upgradedIncA, PermitName{"sh1thead", ""}, NotThere)
+	st.mustApply(upgradedIncA, ReserveNick{bad, "SHA256:carol", ""}) // an operator can reserve a blocked nickname
+	st.mustApply(upgradedIncA, FreeNick{"sh1thead", ""})
+	st.mustApply(upgradedIncA, PermitNick{"sh1thead", ""})
+	st.wantRefused(upgradedIncA, PermitNick{"sh1thead", ""}, NotThere)
 	st.mustApply(upgradedIncB, Claim{b, bad})
 }
 

@@ -31,30 +31,30 @@ func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
 	}
 }
 
-// KeepName registers or unregisters the session's nickname. When the grace period of a registered nickname ends, the
+// KeepNick registers or unregisters the session's nickname. When the grace period of a registered nickname ends, the
 // nickname stays reserved for its owner instead of becoming free.
-type KeepName struct {
+type KeepNick struct {
 	Session id.Session
 	Token   id.Token
 	Keep    bool
 }
 
 // Kind implements Command.
-func (KeepName) Kind() Kind { return KindKeepName }
+func (KeepNick) Kind() Kind { return KindKeepNick }
 
-func (c KeepName) serializeFields(x *wire.Coder) Command {
+func (c KeepNick) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	x.Bool(&c.Keep)
 	return c
 }
 
 // By returns a copy of c with the issuing session and its fencing token set.
-func (c KeepName) By(s id.Session, token id.Token) Command {
+func (c KeepNick) By(s id.Session, token id.Token) Command {
 	c.Session, c.Token = s, token
 	return c
 }
 
-func (c KeepName) run(t *tx) Answer {
+func (c KeepNick) run(t *tx) Answer {
 	s, a, ok := t.checkFencingToken(c.Session, c.Token)
 	if !ok {
 		return a
@@ -110,26 +110,26 @@ func (c ReleaseUnusedNick) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// ReserveName registers a nickname for an identity on behalf of an operator, even if the identity has never logged
+// ReserveNick registers a nickname for an identity on behalf of an operator, even if the identity has never logged
 // in. It is refused if another identity owns the nickname or a look-alike, or if the identity owns too many
 // nicknames.
-type ReserveName struct {
+type ReserveNick struct {
 	Nick  lease.Nick
 	Owner id.Identity
 	By    id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (ReserveName) Kind() Kind { return KindReserveName }
+func (ReserveNick) Kind() Kind { return KindReserveNick }
 
-func (c ReserveName) serializeFields(x *wire.Coder) Command {
+func (c ReserveNick) serializeFields(x *wire.Coder) Command {
 	c.Nick.Serialize(x)
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c ReserveName) run(t *tx) Answer {
+func (c ReserveNick) run(t *tx) Answer {
 	if !room.ValidPartner(c.Owner) || !c.Nick.Valid() {
 		return refuse(BadName)
 	}
@@ -184,23 +184,23 @@ func (c SetKept) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// FreeName forcibly releases a nickname on behalf of an operator. The nickname's sessions end, and it becomes free
+// FreeNick forcibly releases a nickname on behalf of an operator. The nickname's sessions end, and it becomes free
 // even if it was registered.
-type FreeName struct {
+type FreeNick struct {
 	Key string
 	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (FreeName) Kind() Kind { return KindFreeName }
+func (FreeNick) Kind() Kind { return KindFreeNick }
 
-func (c FreeName) serializeFields(x *wire.Coder) Command {
+func (c FreeNick) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c FreeName) run(t *tx) Answer {
+func (c FreeNick) run(t *tx) Answer {
 	if t.lease.Row(c.Key).Team {
 		return refuse(OfTeam)
 	}
@@ -211,26 +211,26 @@ func (c FreeName) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// RenameName moves all sessions of a nickname to another nickname on behalf of an operator. The old nickname is
+// RenameNick moves all sessions of a nickname to another nickname on behalf of an operator. The old nickname is
 // released, and from level 2 its user may not claim it again. A registration moves to the new nickname. The command
 // is refused if the old nickname has no live session, or if another identity owns the new nickname or a look-alike.
-type RenameName struct {
+type RenameNick struct {
 	Key string
 	To  lease.Nick
 	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (RenameName) Kind() Kind { return KindRenameName }
+func (RenameNick) Kind() Kind { return KindRenameNick }
 
-func (c RenameName) serializeFields(x *wire.Coder) Command {
+func (c RenameNick) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	c.To.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c RenameName) run(t *tx) Answer {
+func (c RenameNick) run(t *tx) Answer {
 	old := t.lease.Nick(c.Key)
 	switch {
 	case !c.To.Valid():
@@ -254,23 +254,23 @@ func (c RenameName) run(t *tx) Answer {
 	return Answer{Code: OK, Event: at, Token: token}
 }
 
-// RefuseName blocks a nickname and its look-alikes for all users, on behalf of an operator. A user who already owns
+// RefuseNick blocks a nickname and its look-alikes for all users, on behalf of an operator. A user who already owns
 // the nickname retains it.
-type RefuseName struct {
+type RefuseNick struct {
 	Nick lease.Nick
 	By   id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (RefuseName) Kind() Kind { return KindRefuseName }
+func (RefuseNick) Kind() Kind { return KindRefuseNick }
 
-func (c RefuseName) serializeFields(x *wire.Coder) Command {
+func (c RefuseNick) serializeFields(x *wire.Coder) Command {
 	c.Nick.Serialize(x)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c RefuseName) run(t *tx) Answer {
+func (c RefuseNick) run(t *tx) Answer {
 	row := newBlockedNickRow(c.Nick, "", c.By)
 	switch {
 	case !c.Nick.Valid():
@@ -283,22 +283,22 @@ func (c RefuseName) run(t *tx) Answer {
 	return okWithEvent(t.refused.Put(t.Turn, row))
 }
 
-// PermitName unblocks a nickname that was blocked by RefuseName or RenameName.
-type PermitName struct {
+// PermitNick unblocks a nickname that was blocked by RefuseNick or RenameNick.
+type PermitNick struct {
 	Key string
 	By  id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
-func (PermitName) Kind() Kind { return KindPermitName }
+func (PermitNick) Kind() Kind { return KindPermitNick }
 
-func (c PermitName) serializeFields(x *wire.Coder) Command {
+func (c PermitNick) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, lease.MaxNick)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
-func (c PermitName) run(t *tx) Answer {
+func (c PermitNick) run(t *tx) Answer {
 	at, ok := t.refused.Drop(t.Turn, c.Key, c.By)
 	if !ok {
 		return refuse(NotThere)
@@ -311,7 +311,7 @@ func newBlockedNickRow(n lease.Nick, who, by id.Identity) refused.Name {
 	return refused.Name{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
 }
 
-// MayReserve checks whether a conflicting owner or a nickname limit would prevent ReserveName. It returns the
+// MayReserve checks whether a conflicting owner or a nickname limit would prevent ReserveNick. It returns the
 // refusal, or an answer with the code OK.
 func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
 	t := &tx{State: s}

@@ -127,7 +127,7 @@ func TestOperatorCanForceNickRelease(t *testing.T) {
 	a, b := sessionID(incA, 1), sessionID(incB, 1)
 	tok := st.attach(a, alice, nick("alice")).Token
 	st.attach(b, alice, nick("alice"))
-	st.mustApply(incB, FreeName{"alice", bob})
+	st.mustApply(incB, FreeNick{"alice", bob})
 	st.wantEvents(turn.Detached, turn.Detached, turn.Freed)
 	for _, e := range st.last.Events {
 		if e.Cause != turn.ByOperator || e.Token != tok || e.Identity != alice {
@@ -139,10 +139,10 @@ func TestOperatorCanForceNickRelease(t *testing.T) {
 	if got := st.attach(sessionID(incA, 2), bob, nick("alice")).Token; got <= tok {
 		t.Fatalf("the grant after it has token %s, the one before %s", got, tok)
 	}
-	st.wantRefused(incA, FreeName{"nobody", ""}, NoSuchName)
+	st.wantRefused(incA, FreeNick{"nobody", ""}, NoSuchName)
 }
 
-// FreeName immediately releases a nickname that is in its grace period, or whose only sessions belong to an ended
+// FreeNick immediately releases a nickname that is in its grace period, or whose only sessions belong to an ended
 // incarnation. If another user then claims the nickname, the later cleanup of the old sessions does not affect that
 // user.
 func TestOperatorCanReleaseNickWithoutLiveSession(t *testing.T) {
@@ -153,7 +153,7 @@ func TestOperatorCanReleaseNickWithoutLiveSession(t *testing.T) {
 		if swept {
 			st.tick()
 		}
-		st.mustApply(incB, FreeName{"alice", ""})
+		st.mustApply(incB, FreeNick{"alice", ""})
 		st.wantNick("alice", lease.Free, "")
 		st.attach(sessionID(incB, 1), bob, nick("alice"))
 		st.advanceTime(id.Hour)
@@ -172,9 +172,9 @@ func TestRegisteredNickIsReservedAfterGracePeriod(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	token := st.attach(s, alice, nick("alice")).Token
-	st.mustApply(incA, KeepName{s, token, true})
+	st.mustApply(incA, KeepNick{s, token, true})
 	st.wantEvents(turn.Registered)
-	st.mustApply(incA, KeepName{s, token, true})
+	st.mustApply(incA, KeepNick{s, token, true})
 	st.wantEvents()
 	st.mustApply(incA, Detach{Session: s})
 	st.wantNick("alice", lease.Grace, alice)
@@ -218,7 +218,7 @@ func TestRegistrationTTLIsNotRetroactive(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.RegistrationTTL, int64(2*id.Hour))
 	s := sessionID(incA, 1)
-	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
+	st.mustApply(incA, KeepNick{s, st.attach(s, alice, nick("alice")).Token, true})
 	st.mustApply(incA, Release{Session: s})
 	st.setSetting(setting.RegistrationTTL, int64(id.Hour))
 	if until := st.wantNick("alice", lease.Reserved, alice).Until; until != st.now.Add(2*id.Hour) {
@@ -230,10 +230,10 @@ func TestOwnerCanUnregisterNick(t *testing.T) {
 	st := newHarness(t)
 	s := sessionID(incA, 1)
 	token := st.attach(s, alice, nick("alice")).Token
-	st.mustApply(incA, KeepName{s, token, true})
-	st.wantRefused(incA, KeepName{s, token + 1, false}, Fenced)
-	st.wantRefused(incB, KeepName{s, token, false}, NoSession)
-	st.mustApply(incA, KeepName{s, token, false})
+	st.mustApply(incA, KeepNick{s, token, true})
+	st.wantRefused(incA, KeepNick{s, token + 1, false}, Fenced)
+	st.wantRefused(incB, KeepNick{s, token, false}, NoSession)
+	st.mustApply(incA, KeepNick{s, token, false})
 	st.wantEvents(turn.NotRegistered)
 	st.mustApply(incA, Release{Session: s})
 	st.wantNick("alice", lease.Free, "")
@@ -242,7 +242,7 @@ func TestOwnerCanUnregisterNick(t *testing.T) {
 func TestRenameLeavesRegisteredNickReserved(t *testing.T) {
 	atNewestAndLevel1(t, func(t *testing.T, st *harness) {
 		s := sessionID(incA, 1)
-		st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
+		st.mustApply(incA, KeepNick{s, st.attach(s, alice, nick("alice")).Token, true})
 		st.mustApply(incA, Claim{s, nick("al")})
 		if st.s.Level() > 1 {
 			st.wantNick("alice", lease.Grace, alice)
@@ -263,8 +263,8 @@ func TestReservedNicksCountTowardsLimits(t *testing.T) {
 	st := newHarness(t)
 	st.setSetting(setting.LimitNames, 2)
 	s := sessionID(incA, 1)
-	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("a1")).Token, true})
-	st.mustApply(incA, KeepName{s, st.mustApply(incA, Claim{s, nick("a2")}).Token, true})
+	st.mustApply(incA, KeepNick{s, st.attach(s, alice, nick("a1")).Token, true})
+	st.mustApply(incA, KeepNick{s, st.mustApply(incA, Claim{s, nick("a2")}).Token, true})
 	st.wantLimitExceeded(incA, Claim{s, nick("a3")}, 2)
 	st.mustApply(incA, Claim{s, nick("a1")}) // the limit does not apply, because alice already owns this nickname
 	st.setSetting(setting.LimitAllNames, 10)
@@ -278,7 +278,7 @@ func TestReservedNicksCountTowardsLimits(t *testing.T) {
 func TestOwnerCanReleaseNickThatHasNoSession(t *testing.T) {
 	st := newHarness(t)
 	s, other := sessionID(incA, 1), sessionID(incB, 1)
-	st.mustApply(incA, KeepName{s, st.attach(s, alice, nick("alice")).Token, true})
+	st.mustApply(incA, KeepNick{s, st.attach(s, alice, nick("alice")).Token, true})
 	token := st.mustApply(incA, Claim{s, nick("al")}).Token
 	st.attach(other, alice, nick("work"))
 	bobToken := st.attach(sessionID(incB, 2), bob, nick("bob")).Token
@@ -299,26 +299,26 @@ func TestOwnerCanReleaseNickThatHasNoSession(t *testing.T) {
 func TestOperatorCanReserveNick(t *testing.T) {
 	st := newHarness(t)
 	const carol = id.Identity("SHA256:carol")
-	st.mustApply(incA, ReserveName{nick("carol"), carol, alice}) // the owner was never online
+	st.mustApply(incA, ReserveNick{nick("carol"), carol, alice}) // the owner was never online
 	if e := st.last.Events[0]; e.Kind != turn.Reserved || e.By != alice || e.Identity != carol {
 		t.Fatalf("told %+v", e)
 	}
 	st.wantNick("carol", lease.Reserved, carol)
 	st.wantRefused(incA, Attach{Session: sessionID(incA, 1), Identity: bob, Nick: nick("carol")}, Taken)
-	st.wantRefused(incA, ReserveName{nick("carol"), bob, alice}, Taken)
+	st.wantRefused(incA, ReserveNick{nick("carol"), bob, alice}, Taken)
 	st.attach(sessionID(incA, 2), carol, nick("carol"))
 	st.mustApply(incA, SetKept{"carol", false, alice})
 	st.wantEvents(turn.NotRegistered)
-	st.mustApply(incA, ReserveName{nick("carol"), carol, alice}) // carol already owns the nickname, so this only registers it
+	st.mustApply(incA, ReserveNick{nick("carol"), carol, alice}) // carol already owns the nickname, so this only registers it
 	st.wantEvents(turn.Registered)
 	st.mustApply(incA, Release{Session: sessionID(incA, 2)})
 	st.mustApply(incA, SetKept{"carol", false, alice})
 	st.wantEvents(turn.Freed)
 	st.wantRefused(incA, SetKept{"carol", true, alice}, NoSuchName)
-	st.wantRefused(incA, ReserveName{nick("x"), "", alice}, BadName)
+	st.wantRefused(incA, ReserveNick{nick("x"), "", alice}, BadName)
 	st.setSetting(setting.LimitNames, 1)
-	st.mustApply(incA, ReserveName{nick("x"), carol, alice})
-	st.wantRefused(incA, ReserveName{nick("y"), carol, alice}, TooMany)
+	st.mustApply(incA, ReserveNick{nick("x"), carol, alice})
+	st.wantRefused(incA, ReserveNick{nick("y"), carol, alice}, TooMany)
 }
 
 // From level 2, a nickname enters a grace period after a rename or /quit. Nicknames in a grace period do not prevent

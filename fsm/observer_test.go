@@ -259,11 +259,11 @@ func (o *observer) beginEntry(t *observedEntry, term uint64) {
 			o.nicks[c.Nick.Key] = c.Nick
 		case Claim:
 			o.nicks[c.Nick.Key] = c.Nick
-		case ReserveName:
+		case ReserveNick:
 			o.nicks[c.Nick.Key] = c.Nick
 		case JoinTeam:
 			o.nicks[c.Nick.Key] = c.Nick
-		case RenameName:
+		case RenameNick:
 			o.nicks[c.To.Key] = c.To
 		}
 	}

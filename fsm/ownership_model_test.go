@@ -245,15 +245,15 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 			who = o.resolveUser(who)
 		}
 		delete(o.banned, who)
-	case RenameName:
+	case RenameNick:
 		o.rename(c)
-	case FreeName:
+	case FreeNick:
 		o.free(c.Key)
-	case RefuseName:
+	case RefuseNick:
 		o.blocked[refused.ID{Key: c.Nick.Key}] = c.Nick
-	case PermitName:
+	case PermitNick:
 		maps.DeleteFunc(o.blocked, func(b refused.ID, _ lease.Nick) bool { return b.Key == c.Key })
-	case KeepName:
+	case KeepNick:
 		if row := o.sessions[c.Session]; isOwnSession(c.Session) && o.names[row.key].token == c.Token && !row.who.Guest() {
 			o.setRegistered(row.key, c.Keep)
 		}
@@ -261,7 +261,7 @@ func (o *ownershipModel) run(from id.Incarnation, c Command) {
 		if n := o.names[c.Key]; n != nil && !(c.Keep && n.owner.Guest()) {
 			o.setRegistered(c.Key, c.Keep)
 		}
-	case ReserveName:
+	case ReserveNick:
 		o.reserveFor(c.Owner, c.Nick)
 	case JoinTeam:
 		o.joinTeam(c)

@@ -205,7 +205,7 @@ func (o *ownershipModel) free(key string) {
 	delete(o.names, key)
 }
 
-func (o *ownershipModel) rename(c RenameName) {
+func (o *ownershipModel) rename(c RenameNick) {
 	n := o.names[c.Key]
 	if len(o.nickSessions(c.Key)) == 0 || c.To.Key != c.Key && o.isKeptForTeam(c.Key) || !o.mayOwn(c.To, n.owner, true) {
 		return

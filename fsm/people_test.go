@@ -188,10 +188,10 @@ func TestAwayStatusIsClearedWhenLastNickIsReleased(t *testing.T) {
 			st.tick()
 		},
 		"an operator": func(st *harness, s id.Session) {
-			st.mustApply(incB, FreeName{"alice", bob})
+			st.mustApply(incB, FreeNick{"alice", bob})
 		},
 		"grace over, and reserved": func(st *harness, s id.Session) {
-			st.mustApply(incA, KeepName{s, st.s.Lease().Nick("alice").Token, true})
+			st.mustApply(incA, KeepNick{s, st.s.Lease().Nick("alice").Token, true})
 			st.mustApply(incA, Detach{Session: s})
 			st.advanceTime(grace)
 			st.tick()
@@ -267,7 +267,7 @@ func TestIdleStatusIsClearedWhenSessionEnds(t *testing.T) {
 		"link ended": func(st *harness, s id.Session) { st.mustApply(incA, Detach{Session: s}) },
 		"kicked":     func(st *harness, s id.Session) { st.mustApply(incB, Kick{s, bob}) },
 		"node gone":  func(st *harness, s id.Session) { st.mustApply(0, Exit{incA}); st.tick() },
-		"freed":      func(st *harness, s id.Session) { st.mustApply(incB, FreeName{"alice", bob}) },
+		"freed":      func(st *harness, s id.Session) { st.mustApply(incB, FreeNick{"alice", bob}) },
 		"gave way": func(st *harness, s id.Session) {
 			st.setSetting(setting.LimitSessions, 1)
 			st.attach(sessionID(incB, 1), alice, nick("alice"))

@@ -303,7 +303,7 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	}
 	switch k {
 	case 24:
-		return RenameName{g.randomNick().Key, g.randomNick(), g.randomIdentity()}
+		return RenameNick{g.randomNick().Key, g.randomNick(), g.randomIdentity()}
 	case 25:
 		if g.oneIn(2) {
 			return Unban{ban.Out, string(g.randomIdentity()), alice}
@@ -329,13 +329,13 @@ func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	case k == 18:
 		return Kick{g.randomSession(g.randomIncarnation()), g.randomIdentity()}
 	case k == 19:
-		return FreeName{g.randomNick().Key, g.randomIdentity()}
+		return FreeNick{g.randomNick().Key, g.randomIdentity()}
 	case k == 20:
-		return KeepName{s, g.randomToken(s), !g.oneIn(3)}
+		return KeepNick{s, g.randomToken(s), !g.oneIn(3)}
 	case k == 21:
 		return ReleaseUnusedNick{s, g.randomToken(s), g.randomNick().Key}
 	case k == 22:
-		return ReserveName{g.randomNick(), g.randomIdentity(), alice}
+		return ReserveNick{g.randomNick(), g.randomIdentity(), alice}
 	case k == 23:
 		return SetKept{g.randomNick().Key, g.oneIn(2), bob}
 	case k < 31:
@@ -442,12 +442,12 @@ func (g *logGenerator) randomAdminCommand(s id.Session) Command {
 	}
 	switch g.intN(6, "of order") {
 	case 0:
-		return RefuseName{g.randomNick(), alice}
+		return RefuseNick{g.randomNick(), alice}
 	case 1:
 		if g.s.Level() >= 3 && g.oneIn(2) {
 			return LearnHostKey{g.randomIdentity().First(), id.Fingerprint(fmt.Sprint("SHA256:h", g.intN(2, "host key"))), "n1"}
 		}
-		return PermitName{g.randomNick().Key, alice}
+		return PermitNick{g.randomNick().Key, alice}
 	case 2:
 		if g.s.Level() >= 3 && g.oneIn(2) {
 			return SetNotify{s, g.randomToken(s), g.randomRoom(), profile.Notify(g.intN(4, "level"))}

@@ -49,7 +49,7 @@ func TestExistingUserIsRegisteredAtNextLogin(t *testing.T) {
 	st.wantRegistered("alice", false)
 	v := st.logIn("alice", ForUser)
 	st.wantRegistered("alice", true)
-	v.mustApply(KeepName{})
+	v.mustApply(KeepNick{})
 	st.wantRegistered("alice", false)
 }
 

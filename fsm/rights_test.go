@@ -202,7 +202,7 @@ func TestPrivacyPreferenceRestrictsDirectMessageSenders(t *testing.T) {
 	} {
 		for name, prepare := range map[string]func(hana, v testUser){
 			"stranger":   func(_, v testUser) { v.joinChessRoom() },
-			"registered": func(_, v testUser) { v.mustApply(KeepName{Keep: true}) },
+			"registered": func(_, v testUser) { v.mustApply(KeepNick{Keep: true}) },
 			"friend":     func(hana, _ testUser) { hana.mustApply(Post{To: "friend", Text: "hello"}) },
 			"colleague":  func(hana, v testUser) { v.joinChessRoom(); hana.mustApply(SetPrivate{Room: chess, On: true}) },
 			"admin":      func(_, v testUser) { v.st.mustApply(v.s.Incarnation, AddOperator{Identity: v.who}) },

@@ -452,10 +452,10 @@ func TestBanAndInvitationLimitsAreEnforced(t *testing.T) {
 func TestOperatorRenamesUser(t *testing.T) {
 	c := newRoomHarness(t)
 	c.attach(sessionID(incB, 1), bob, nick("bob"))
-	c.mustApply(incA, KeepName{c.session[bob], c.token[bob], true})
-	c.wantRefused(incA, RenameName{"zed", nick("robert"), ""}, NoSuchName)
-	c.wantRefused(incA, RenameName{"bob", nick("alice"), ""}, Taken)
-	a := c.mustApply(incA, RenameName{"bob", nick("robert"), alice})
+	c.mustApply(incA, KeepNick{c.session[bob], c.token[bob], true})
+	c.wantRefused(incA, RenameNick{"zed", nick("robert"), ""}, NoSuchName)
+	c.wantRefused(incA, RenameNick{"bob", nick("alice"), ""}, Taken)
+	a := c.mustApply(incA, RenameNick{"bob", nick("robert"), alice})
 	c.wantNick("bob", lease.Free, "")
 	now := c.wantNick("robert", lease.Held, bob)
 	if !now.Registered || len(now.Live) != 2 || now.Token != a.Token || a.Token <= c.token[bob] {
@@ -464,12 +464,12 @@ func TestOperatorRenamesUser(t *testing.T) {
 	c.wantRefused(incA, c.postCommand(bob, "#r"), Fenced) // the post still carries the old fencing token
 	c.token[bob] = a.Token
 	c.mustApply(incA, c.postCommand(bob, "#r"))
-	c.mustApply(incA, RenameName{"robert", lease.Nick{Display: "Robert", Key: "robert", Skeletons: [2]string{"robert", "robert"}}, ""})
+	c.mustApply(incA, RenameNick{"robert", lease.Nick{Display: "Robert", Key: "robert", Skeletons: [2]string{"robert", "robert"}}, ""})
 	c.wantEvents(turn.Renamed)
 	for _, s := range now.Live {
 		c.mustApply(s.Incarnation, Detach{Session: s})
 	}
-	c.wantRefused(incA, RenameName{"robert", nick("bob"), ""}, NotThere)
+	c.wantRefused(incA, RenameNick{"robert", nick("bob"), ""}, NotThere)
 }
 
 func TestMutedUserCanDeleteButNotEditOrReact(t *testing.T) {

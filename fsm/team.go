@@ -22,23 +22,23 @@ func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
 	return lease.Nick{}, false
 }
 
-// JoinTeam reserves a nickname for a user and makes it their team nickname. The rules of ReserveName apply. If the
+// JoinTeam reserves a nickname for a user and makes it their team nickname. The rules of ReserveNick apply. If the
 // user already had a different team nickname, the sessions of the old nickname move to the new nickname, and the old
 // nickname is released.
-type JoinTeam ReserveName
+type JoinTeam ReserveNick
 
 // Kind implements Command.
 func (JoinTeam) Kind() Kind { return KindJoinTeam }
 
 func (c JoinTeam) serializeFields(x *wire.Coder) Command {
-	return JoinTeam(ReserveName(c).serializeFields(x).(ReserveName))
+	return JoinTeam(ReserveNick(c).serializeFields(x).(ReserveNick))
 }
 
 func (c JoinTeam) run(t *tx) Answer {
 	if a, newer := RefuseNewer(c, t.meta.level); newer {
 		return a
 	}
-	a := ReserveName(c).run(t)
+	a := ReserveNick(c).run(t)
 	name := t.lease.Row(c.Nick.Key)
 	if a.Code != OK || name.Team {
 		return a

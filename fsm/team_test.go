@@ -64,7 +64,7 @@ func TestTeamNickCannotBeFreedOrReassigned(t *testing.T) {
 	v := st.logInTeamMember("alice")
 	st.logIn("bob", ForUser).mustApply(OpenCode{Proof: keyring.Proof{1}})
 	for _, c := range []Command{
-		KeepName{v.s, v.token, false}, SetKept{Key: "alice"}, FreeName{Key: "alice"}, RenameName{Key: "alice", To: nick("al")},
+		KeepNick{v.s, v.token, false}, SetKept{Key: "alice"}, FreeNick{Key: "alice"}, RenameNick{Key: "alice", To: nick("al")},
 		AddKey{alice.First(), keyring.Proof{1}}, AssignKey{Who: bob, Key: alice.First()},
 	} {
 		st.wantRefused(upgradedIncA, c, OfTeam)

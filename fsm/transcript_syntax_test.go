@@ -66,10 +66,10 @@ func clusterSyntaxRules() []syntaxRule {
 			return w.sequencedProposal(0, Kick{w.seats[m[1]].session, "SHA256:Olga"})
 		}},
 		{`an operator frees (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.sequencedProposal(0, FreeName{m[1], "SHA256:Olga"})
+			return w.sequencedProposal(0, FreeNick{m[1], "SHA256:Olga"})
 		}},
 		{`an operator reserves (\S+) for (\S+)`, func(w *storyRunner, m []string) []Proposal {
-			return w.sequencedProposal(0, ReserveName{nick(m[1]), id.Identity("SHA256:" + m[2]), "SHA256:Olga"})
+			return w.sequencedProposal(0, ReserveNick{nick(m[1]), id.Identity("SHA256:" + m[2]), "SHA256:Olga"})
 		}},
 		{`an operator sets (\S+) (\S+)`, func(w *storyRunner, m []string) []Proposal {
 			d, _ := setting.Define(setting.Name(m[1]))
@@ -148,10 +148,10 @@ func userSyntaxRules() []syntaxRule {
 			return w.terminalProposal(Detach{Session: w.current.session})
 		}},
 		{`/register`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(KeepName{w.current.session, w.current.token, true})
+			return w.terminalProposal(KeepNick{w.current.session, w.current.token, true})
 		}},
 		{`/unregister`, func(w *storyRunner, m []string) []Proposal {
-			return w.terminalProposal(KeepName{w.current.session, w.current.token, false})
+			return w.terminalProposal(KeepNick{w.current.session, w.current.token, false})
 		}},
 		{`/release (\S+)`, func(w *storyRunner, m []string) []Proposal {
 			return w.terminalProposal(ReleaseUnusedNick{w.current.session, w.current.token, strings.ToLower(m[1])})

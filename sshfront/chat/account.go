@@ -40,7 +40,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 			result = lang.New("%s is not registered. It stays yours for %s after you leave.", n.Display, grace)
 		}
 	})
-	change := Change{Command: fsm.KeepName{Keep: on}.By, Note: a.fixedNoteFunc("%s", result)}
+	change := Change{Command: fsm.KeepNick{Keep: on}.By, Note: a.fixedNoteFunc("%s", result)}
 	if n.Registered == on {
 		change.NoOpReason = result
 	}

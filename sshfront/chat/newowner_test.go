@@ -82,7 +82,7 @@ func TestRefusedProgramLearnsHowNewOwnerCanReachIt(t *testing.T) {
 	a := w.beginLine("#lobby")
 	a.Kind = clientkind.Command
 	wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "echo /register | ssh -T alice@HOST")
-	w.do("alice", fsm.KeepName{Keep: true}.By)
+	w.do("alice", fsm.KeepNick{Keep: true}.By)
 	if r := wantRefusal(t, errorOf(a.ResolveRecipient("bob")), "has passed"); strings.Contains(r.Error(), "/register") {
 		t.Errorf("the refusal of a registered user is: %v", r)
 	}

@@ -98,7 +98,7 @@ func TestErrorForExpiredNickDoesNotRevealNewNick(t *testing.T) {
 
 func TestWhoisShowsNoLastSeenTimeForReservedNick(t *testing.T) {
 	w := newDevRoom(t, "alice")
-	w.mustApply(w.incs[0], fsm.ReserveName{Nick: mustParseNick(t, "new"), Owner: id.Identity("SHA256:new")})
+	w.mustApply(w.incs[0], fsm.ReserveNick{Nick: mustParseNick(t, "new"), Owner: id.Identity("SHA256:new")})
 	if got := w.run("alice", "/whois new").Answer; !strings.HasPrefix(got, "new   not connected\n") {
 		t.Error(got)
 	}

@@ -85,7 +85,7 @@ func findDuplicateOwners(t *testing.T, normalise func(string) (lease.Nick, error
 			for how, c := range map[string]fsm.Command{
 				"coming":                     fsm.Attach{Session: sessionID(3), Identity: mallory, Nick: second},
 				"by nick":                    fsm.Claim{Session: sessionID(2), Nick: second},
-				"in advance, by an operator": fsm.ReserveName{Nick: second, Owner: mallory},
+				"in advance, by an operator": fsm.ReserveNick{Nick: second, Owner: mallory},
 			} {
 				a := h.applyCommand(c)
 				if a.Code == fsm.OK {
@@ -209,7 +209,7 @@ func TestLookAlikesOfNamesStoredByOldReleaseAreRefused(t *testing.T) {
 		h := newTestState(t)
 		token := h.applyCommand(fsm.Attach{Session: sessionID(1), Identity: alice, Nick: legacyNick(t, old)}).Token
 		h.applyCommand(fsm.Join{Room: "#" + old, Skeletons: legacyNick(t, old).Skeletons}.By(sessionID(1), token))
-		h.applyCommand(fsm.RefuseName{Nick: legacyNick(t, "坏"+old)})
+		h.applyCommand(fsm.RefuseNick{Nick: legacyNick(t, "坏"+old)})
 		for _, typed := range forms {
 			if got := [2]fsm.Code{h.logIn(mallory, typed), h.logIn(mallory, "坏"+typed)}; got != [2]fsm.Code{fsm.Taken, fsm.Unwanted} {
 				t.Errorf("%s after %s: %v", typed, old, got)

@@ -133,7 +133,7 @@ func newStoppedCluster(t *testing.T) *stoppedCluster {
 	seat, _ := mustClaimNick(t, s.healthy[0], alice, registeredNick)
 	registered := make(chan error, 1)
 	seat.Do(func(s id.Session, token id.Token) fsm.Command {
-		return fsm.KeepName{Session: s, Token: token, Keep: true}
+		return fsm.KeepNick{Session: s, Token: token, Keep: true}
 	}, func(a fsm.Answer, err error) { registered <- refusalOrError(a, err) })
 	c.must(<-registered)
 

@@ -111,7 +111,7 @@ func (y *simulation) connect(p *user, at *sim.Node) *connection {
 // register registers the connection's nickname, without waiting for the response.
 func (c *connection) register() {
 	c.seat.Do(func(s id.Session, token id.Token) fsm.Command {
-		return fsm.KeepName{Session: s, Token: token, Keep: true}
+		return fsm.KeepNick{Session: s, Token: token, Keep: true}
 	}, func(fsm.Answer, error) {})
 }
 

@@ -445,7 +445,7 @@ func TestSeatIsUpdatedWhenOperatorRenamesOrBansUser(t *testing.T) {
 		}
 		before := s.Holds()
 		woken = 0
-		n.Apply(n.renewer.incarnation, fsm.RenameName{Key: "mallory", To: fake.Nick("mal")})
+		n.Apply(n.renewer.incarnation, fsm.RenameNick{Key: "mallory", To: fake.Nick("mal")})
 		synctest.Wait()
 		now := s.Holds()
 		if !now.Attached || now.Nick.Key != "mal" || now.Token <= before.Token || now.Session != before.Session || woken != 1 {

@@ -54,7 +54,7 @@ func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 
 func TestErasingUserByReleasedNickIsRefusedDespiteYesFlag(t *testing.T) {
 	f := newClusterWithMessages(t)
-	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
+	f.mustApply(inc1, fsm.FreeNick{Key: testNick("dave").Key})
 	f.runAndExpectArchiveRows("person forget dave --yes", 1, "person forget "+string(mallory), 26)
 	f.mustApply(inc1, fsm.AddOperator{Identity: mallory})
 	f.runAndExpectArchiveRows("person forget --yes "+string(mallory), 1, "Operators cannot be erased", 26)
@@ -108,7 +108,7 @@ func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
 
 func TestErasureNamesCommandThatErasesMessagesOfRemovedKey(t *testing.T) {
 	f, phone := newClusterWithMessages(t), mallory.First()
-	f.mustApply(inc1, fsm.FreeName{Key: testNick("dave").Key})
+	f.mustApply(inc1, fsm.FreeNick{Key: testNick("dave").Key})
 	f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 2}, Identity: alice, Nick: testNick("alice")})
 	f.mustApply(inc1, fsm.AssignKey{Who: alice, Key: phone})
 	f.mustApply(inc1, fsm.RevokeKey{Who: alice, Key: phone})

@@ -37,7 +37,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 
 func TestKeyAddCommandResolvesUnusedNickToLastOwner(t *testing.T) {
 	f := newAuditedCluster(t)
-	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
 	expectExactOutput(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
 	if who, _ := f.State.Keys().Who(newKey); who != mallory {
 		t.Errorf("the key is %s's", who)
@@ -46,7 +46,7 @@ func TestKeyAddCommandResolvesUnusedNickToLastOwner(t *testing.T) {
 
 func TestKeyCommandErrorMessages(t *testing.T) {
 	f := newAuditedCluster(t)
-	f.mustApply(inc3, fsm.ReserveName{Nick: lease.Nick(testNick("bob")), Owner: "SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb"})
+	f.mustApply(inc3, fsm.ReserveNick{Nick: lease.Nick(testNick("bob")), Owner: "SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb"})
 	f.mustApply(inc3, fsm.Ban{What: ban.Out, Subject: newKey})
 	for line, want := range map[string]string{
 		"key add zed " + newKey:                           "no user has the nickname zed.",
@@ -69,7 +69,7 @@ func TestKeyCommandErrorMessages(t *testing.T) {
 
 func TestRoomDetailsShowKeyOfMemberWhoseNickHasNewOwner(t *testing.T) {
 	f := newAuditedCluster(t)
-	f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: newKey, Nick: testNick("mallory")})
 	if got := f.run(0, "room show #lobby").out; !strings.Contains(got, "mallory (SHA256:wKSXdhsX)") || !strings.Contains(got, "alice, mallory\n") {
 		t.Errorf("%s", got)
@@ -93,7 +93,7 @@ func TestKeyAddMovesOnlyKeyThatIsLockedOut(t *testing.T) {
 func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 	for _, name := range []string{"newcomer", "mallory"} {
 		f := newAuditedCluster(t)
-		f.mustApply(inc3, fsm.FreeName{Key: "mallory"})
+		f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
 		f.syncTeam("", "ann laptop", "ann misfiled")
 		advice := "key add " + name + " " + generateKey("misfiled").fingerprint
 		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), 1, advice)

@@ -52,7 +52,7 @@ func (c *call) runNickRelease(cmd *cobra.Command, args []string) error {
 			return err
 		}
 	}
-	if err := c.propose(cmd.Context(), fsm.FreeName{Key: before.Key, By: c.Who}, before.Display); err != nil {
+	if err := c.propose(cmd.Context(), fsm.FreeNick{Key: before.Key, By: c.Who}, before.Display); err != nil {
 		return err
 	}
 	ended := len(before.Live)
@@ -111,7 +111,7 @@ func (c *call) runNickRename(cmd *cobra.Command, args []string) error {
 	case conflict.State != lease.Free:
 		return nickTakenError(conflict)
 	}
-	if err := c.propose(cmd.Context(), fsm.RenameName{Key: before.Key, To: lease.Nick(to), By: c.Who}, to.Display); err != nil {
+	if err := c.propose(cmd.Context(), fsm.RenameNick{Key: before.Key, To: lease.Nick(to), By: c.Who}, to.Display); err != nil {
 		return err
 	}
 	if c.json {
@@ -166,7 +166,7 @@ func (c *call) runNickReserve(cmd *cobra.Command, args []string) error {
 	if conflict.State != lease.Free {
 		return nickTakenError(conflict)
 	}
-	if err := c.propose(cmd.Context(), fsm.ReserveName{Nick: lease.Nick(n), Owner: owner, By: c.Who}, n.Display); err != nil {
+	if err := c.propose(cmd.Context(), fsm.ReserveNick{Nick: lease.Nick(n), Owner: owner, By: c.Who}, n.Display); err != nil {
 		return err
 	}
 	if c.json {

@@ -26,7 +26,7 @@ func (c *call) runNickRefuse(cmd *cobra.Command, args []string) error {
 	if err := c.beginChange(cmd.Context(), func(*fsm.State) {}); err != nil {
 		return err
 	}
-	if err := c.propose(cmd.Context(), fsm.RefuseName{Nick: lease.Nick(n), By: c.Who}, n.Display); err != nil {
+	if err := c.propose(cmd.Context(), fsm.RefuseNick{Nick: lease.Nick(n), By: c.Who}, n.Display); err != nil {
 		return err
 	}
 	has := fsm.Query(c.node.View, func(s *fsm.State) lease.Status { return s.Lease().Nick(n.Key) })
@@ -56,7 +56,7 @@ func (c *call) runNickPermit(cmd *cobra.Command, args []string) error {
 	if !refused {
 		return cli.Failf("To list all: moniker admin nick refused", "%s is not refused.", n.Display)
 	}
-	if err := c.propose(cmd.Context(), fsm.PermitName{Key: n.Key, By: c.Who}, n.Display); err != nil {
+	if err := c.propose(cmd.Context(), fsm.PermitNick{Key: n.Key, By: c.Who}, n.Display); err != nil {
 		return err
 	}
 	if c.json {

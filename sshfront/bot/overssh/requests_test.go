@@ -365,7 +365,7 @@ func TestBotIsNotifiedOfItsNickChanges(t *testing.T) {
 		p.AssertRefused("name taken", fronttest.Req{Do: "nick", Nick: "bob"})
 		p.AssertRefused("bad request", fronttest.Req{Do: "nick"})
 		p.AssertNoEvent("named")
-		s.ApplyAdmin(fsm.RenameName{Key: "al", To: fake.Name("other")})
+		s.ApplyAdmin(fsm.RenameNick{Key: "al", To: fake.Name("other")})
 		s.AssertEqual("the nickname by an operator", p.ExpectEvent("named").Nick, "other")
 		p.MustSucceed(fronttest.Req{Do: "say", Room: "#ops", Text: "hello"})
 		s.AssertEqual("the author", p.ExpectEvent("message").Nick, "other")

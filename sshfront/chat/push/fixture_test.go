@@ -70,7 +70,7 @@ func withFixture(t *testing.T, test func(*fixture)) {
 }
 
 func (f *fixture) subscribe(name, value string) {
-	f.ApplyAdmin(fsm.ReserveName{Nick: fake.Name(name), Owner: testkey.ID(name)})
+	f.ApplyAdmin(fsm.ReserveNick{Nick: fake.Name(name), Owner: testkey.ID(name)})
 	f.ApplyAsUser(name, fsm.SetPush{Value: value, Topic: "topic-of-" + name})
 }
 

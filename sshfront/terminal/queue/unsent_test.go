@@ -100,7 +100,7 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 		alice.WaitForText("#lobby alice> draft")
 		m.Cluster.Events.Mute(true) // Alice's node learns of the following changes late.
 		m.Cluster.MustApply(m.Cluster.N1.Inc, fsm.Detach{Session: m.Seat().Holds().Session})
-		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.FreeName{Key: "alice"})
+		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.FreeNick{Key: "alice"})
 		m.Cluster.MustApply(m.Cluster.N2.Inc, fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 99}, Identity: testkey.ID("mallory"), Nick: fake.Name("alice"), By: testkey.ID("mallory").First()})
 		refused := m.Cluster.Apply(m.Cluster.N2.Inc,
 			fsm.Attach{Session: id.Session{Incarnation: m.Cluster.N2.Inc, Number: 98}, Identity: testkey.ID("alice"), Nick: fake.Name("alice"), By: testkey.ID("alice").First()})

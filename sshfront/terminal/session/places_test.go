@@ -254,7 +254,7 @@ func (e *testEnv) performAction(a action) {
 		e.apply(fsm.Ban{What: ban.Out, Subject: string(alice)})
 	case "operator: rename":
 		if owned := e.cluster.Leader.Lease().Owned(alice); len(owned) > 0 {
-			e.apply(fsm.RenameName{Key: owned[0], To: nameOf([]string{"alice", "anna"}[a.room])})
+			e.apply(fsm.RenameNick{Key: owned[0], To: nameOf([]string{"alice", "anna"}[a.room])})
 		}
 	case "stranger: line":
 		e.typeDuringConflictingLogin()

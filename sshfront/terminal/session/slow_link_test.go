@@ -377,7 +377,7 @@ func TestLineTypedBeforeUnexpectedQuestionIsNoNickname(t *testing.T) {
 	withSlowLink(t, slowRTT, func(r *testEnv, carol *client) {
 		carol.session.StandStillSince(time.Now())
 		synctest.Wait()
-		r.apply(fsm.FreeName{Key: "carol"})
+		r.apply(fsm.FreeNick{Key: "carol"})
 		r.apply(fsm.Claim{Session: bobSession, Nick: nameOf("carol")})
 		carol.session.GoOn()
 		time.Sleep(typingPause)

@@ -204,7 +204,7 @@ func TestDirectMessageDraftIsNotRestoredInRoomAfterNicknameLoss(t *testing.T) {
 			u.session.StandStillSince(time.Now())
 		}
 		synctest.Wait()
-		r.apply(fsm.FreeName{Key: "alice"})
+		r.apply(fsm.FreeNick{Key: "alice"})
 		r.apply(fsm.Attach{Session: id.Session{Incarnation: leaderNode, Number: 2}, Identity: idOf("eve"), Nick: nameOf("alice")})
 		alice.session.GoOn()
 		if !alice.outputContains("Another nickname") {

@@ -26,7 +26,7 @@ func TestOperatorCanRenameUserDeleteSpamAndRequireRegistration(t *testing.T) {
 			}
 		})
 		to := lease.Nick{Display: "guest7", Key: "guest7", Skeletons: [2]string{"guest7", "guest7"}}
-		w.MustApply(w.N1.Inc, fsm.RenameName{Key: "sh1thead", To: to})
+		w.MustApply(w.N1.Inc, fsm.RenameNick{Key: "sh1thead", To: to})
 		troll.WaitForText("An operator has renamed you: you are guest7 now.")
 		troll.WaitForText("#ops guest7> ")
 		troll.Type("/nick sh1thead\r")

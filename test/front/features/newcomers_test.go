@@ -64,7 +64,7 @@ func TestOwnerOfReservedNicknameKeepsIt(t *testing.T) {
 	const name = "NickServ"
 	n, _ := nick.Parse(name)
 	for _, grant := range []fsm.Command{
-		fsm.ReserveName{Nick: lease.Nick(n), Owner: testkey.ID(name)}, fsm.JoinTeam{Nick: lease.Nick(n), Owner: testkey.ID(name)},
+		fsm.ReserveNick{Nick: lease.Nick(n), Owner: testkey.ID(name)}, fsm.JoinTeam{Nick: lease.Nick(n), Owner: testkey.ID(name)},
 	} {
 		fronttest.WithTwoNodes(t, func(f fronttest.TwoNodeFixture) {
 			f.MustApply(f.N2.Inc, grant)

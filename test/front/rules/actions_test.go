@@ -280,7 +280,7 @@ func TestBotModerationRequestsAreValidatedAndApplied(t *testing.T) {
 				return fmt.Sprintf("%s/%v/%s/%s/%d", b.Nick, b.Mute, b.ByNick, b.Reason, b.ForMS)
 			}),
 			"carol/true/alice/loud/60000 frank/true/bob//0 grace/false/bob//0")
-		s.ApplyAdmin(fsm.FreeName{Key: "grace"})
+		s.ApplyAdmin(fsm.FreeNick{Key: "grace"})
 		p.MustSucceed(fronttest.Req{Do: "unban", Room: "#ops", Nick: "grace"})
 		p.MustSucceed(fronttest.Req{Do: "invite", Room: "#ops", Nick: "dave"})
 		p.AssertRefused("exists", fronttest.Req{Do: "invite", Room: "#ops", Nick: "dave"})

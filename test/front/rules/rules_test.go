@@ -334,7 +334,7 @@ var (
 		logged: "guests are not admitted",
 		reason: "Guests are not admitted", atLogin: true,
 		prepare: func(s *fronttest.Fixture) {
-			s.ApplyAdmin(fronttest.SettingCommand(setting.Guests, 1), fsm.FreeName{Key: fake.Name("alice").Key})
+			s.ApplyAdmin(fronttest.SettingCommand(setting.Guests, 1), fsm.FreeNick{Key: fake.Name("alice").Key})
 			s.Guest = true
 		},
 		apply: adminAction(fronttest.SettingCommand(setting.Guests, 0)),
@@ -348,7 +348,7 @@ var (
 	keyMoved = restriction{logged: "the key belongs to another user", reason: "key belongs to another user",
 		apply: adminAction(fsm.AssignKey{Who: testkey.ID("bob"), Key: aliceKey})}
 	erased    = restriction{logged: "erased", reason: "You were erased", apply: adminAction(fsm.ForgetUser{Who: testkey.ID("alice")})}
-	nameFreed = restriction{logged: "ended by an operator", reason: "An operator has freed alice", apply: adminAction(fsm.FreeName{Key: fake.Name("alice").Key})}
+	nameFreed = restriction{logged: "ended by an operator", reason: "An operator has freed alice", apply: adminAction(fsm.FreeNick{Key: fake.Name("alice").Key})}
 	kicked    = restriction{logged: "ended by an operator", reason: "An operator has ended this session", apply: func(s *fronttest.Fixture) {
 		for _, l := range s.Sessions() {
 			s.ApplyAdmin(fsm.Kick{Session: l.ID})
@@ -373,7 +373,7 @@ var (
 		s.ApplyAsUser("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice")})
 	}}
 	registeredRoom = restriction{reason: "is for registered users", apply: func(s *fronttest.Fixture) {
-		s.ApplyAsUser("bob", fsm.KeepName{Keep: true})
+		s.ApplyAsUser("bob", fsm.KeepNick{Keep: true})
 		s.ApplyAsUser("bob", fsm.SetRegistered{Room: "#ops", On: true})
 	}}
 	readOnlyRoom = restriction{reason: "That room is read-only",
@@ -529,7 +529,7 @@ func (r restriction) checkBlocksPostAndJoin(s *fronttest.Fixture) {
 }
 
 func checkAllowlistedUserIsAdmitted(s *fronttest.Fixture) {
-	s.ApplyAsUser("alice", fsm.KeepName{Keep: true})
+	s.ApplyAsUser("alice", fsm.KeepNick{Keep: true})
 	s.ApplyAdmin(fsm.Allow{Identity: testkey.ID("alice")}, fronttest.SettingCommand(setting.Allowlist, 1), fronttest.SettingCommand(setting.Registered, 1),
 		fsm.Ban{What: ban.Out, Subject: "198.51.100.0/24"}, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("carol"))})
 	s.Open(s.Interface, s.MustDial(), "ops")

@@ -106,7 +106,7 @@ func TestKeyAddCommandRefersUserToOperatorIfAllowlistIsOn(t *testing.T) {
 
 func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
 	s.ApplyAdmin(fronttest.TeamCommands("alice")...)
-	s.ApplyAdmin(fsm.ReserveName{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
+	s.ApplyAdmin(fsm.ReserveNick{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
 	names := map[string]string{"bob": "alice", "no nickname": "alice", "ubuntu": "alice", "ace": "ace"}
 	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.HasAbilities(fronttest.HasHuman) {
 		names["ubuntu"] = "ubuntu"

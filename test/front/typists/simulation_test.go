@@ -468,7 +468,7 @@ func (d *simulation) transferNickname() {
 	} else {
 		d.rename(giver, d.newName(giver))
 	}
-	d.cluster.Apply(d.nodes["n3"].Inc, fsm.FreeName{Key: name}) // free the nickname, as if its grace period had expired
+	d.cluster.Apply(d.nodes["n3"].Inc, fsm.FreeNick{Key: name}) // free the nickname, as if its grace period had expired
 	d.rename(taker, name)
 }
 

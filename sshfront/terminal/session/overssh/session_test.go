@@ -476,7 +476,7 @@ func TestKickedSessionShowsNicknameStatusAndUnsentDraft(t *testing.T) {
 		want := "An operator has ended this session. alice stays yours, and"
 		if freed {
 			want = "An operator has freed alice, so this session has ended."
-			w.MustApply(w.N2.Inc, fsm.FreeName{Key: "alice"})
+			w.MustApply(w.N2.Inc, fsm.FreeNick{Key: "alice"})
 		} else {
 			w.MustApply(w.N2.Inc, fsm.Kick{Session: w.NickStatus("alice").Live[0]})
 		}
@@ -505,7 +505,7 @@ func TestReleasingSecondNicknameIsNotShownAsLeave(t *testing.T) {
 	alice.WaitForText("#lobby alice> ")
 	bob.WaitForText("#lobby bob> ")
 	other := lease.Nick{Display: "carol", Key: "carol", Skeletons: [2]string{"carol", "caro1"}}
-	w.MustApply(w.N2.Inc, fsm.ReserveName{Nick: other, Owner: testkey.ID("alice")})
+	w.MustApply(w.N2.Inc, fsm.ReserveNick{Nick: other, Owner: testkey.ID("alice")})
 	alice.Type("/release carol\r")
 	alice.WaitForText("carol is free now.")
 	alice.Type("still here\r")
