@@ -25,7 +25,7 @@ const (
 	TooMany           // a limit is reached (Refusal.Limit)
 	TooLong           // a text is over its limit (Refusal.Limit)
 	NotInRoom         // the identity is not in the room
-	NoSuchName        // the nickname has no owner
+	NoSuchNick        // the nickname has no owner
 	NoSuchNode        // the node is not a member of the cluster
 	NoSuchToken       // the join token is unknown, used, or has expired
 	NotThere          // the item that the command refers to does not exist
@@ -79,7 +79,7 @@ func (c Code) String() string {
 	texts := [...]string{
 		OK: "ok", Stale: "its incarnation has ended", Superseded: "another incarnation is registered", Denied: "no member",
 		NoSession: "no such session", Fenced: "stale token", BadName: "malformed", Taken: "another's", TooMany: "limit reached",
-		TooLong: "too long", NotInRoom: "not in the room", NoSuchName: "nobody has it", NoSuchNode: "no such node",
+		TooLong: "too long", NotInRoom: "not in the room", NoSuchNick: "nobody has it", NoSuchNode: "no such node",
 		NoSuchToken: "no such join token", NotThere: "not there", Exists: "exists", BadValue: "out of range",
 		LastVoter: "the last voter", InUse: "in use", NotTheirs: "another's by now",
 		KeyDenied: "the key was removed", NotByKey: "the key is another's", NoSuchCode: "no such code", LastKey: "the last key",

@@ -158,7 +158,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 			t.ownerLog.Forget(t.Turn, e.Identity)
 		}
 		if e.OfOwnership() {
-			t.users.NamesChanged(e.Identity)
+			t.users.NicksChanged(e.Identity)
 			m, _ := t.members.Member(e.Node)
 			t.ownerLog.Add(t.Turn, e.Key, ownerlog.Entry{
 				ID: e.ID, Kind: e.Kind, Cause: e.Cause, At: e.At, Wall: e.Wall, Token: e.Token,

@@ -131,7 +131,7 @@ func (c RoomBan) run(t *tx) Answer {
 		return a
 	}
 	if _, known := t.users.Get(c.Who); !known {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	b := ban.Ban{
 		ID: ban.Key{Place: c.Room, Kind: c.What, Subject: string(c.Who)}, Nick: t.lastNick(c.Who),

@@ -104,7 +104,7 @@ func (c MarkBot) run(t *tx) Answer {
 		t.bots.Drop(t.Turn, who)
 		return Answer{Code: OK}
 	case !known:
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	case t.isUserDataFull():
 		return refuse(Full)
 	}

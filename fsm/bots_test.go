@@ -87,7 +87,7 @@ func TestBotCannotClearBotFlagSetByOperator(t *testing.T) {
 		t.Fatal("the bot cannot remove its own mark")
 	}
 	st.wantRefused(inc, MarkBot{bob, false, alice}, NotThere)
-	st.wantRefused(inc, MarkBot{"SHA256:stranger", true, alice}, NoSuchName)
+	st.wantRefused(inc, MarkBot{"SHA256:stranger", true, alice}, NoSuchNick)
 	st.mustApply(inc, MarkBot{bob, true, alice})
 	st.wantRefused(inc, SetBot{b, token, false, nil}, NotOperator)
 	st.mustApply(inc, SetBot{b, token, true, botCommands("poll")})

@@ -56,7 +56,7 @@ func TestTablesFitInMemory(t *testing.T) {
 	worst := map[table.Section]int{
 		// The tables counted in UserBytes share one limit. The other values in this group are the amounts by which
 		// each table can still grow after that limit is reached.
-		table.Names:       limit(setting.LimitPeopleBytes),
+		table.Nicks:       limit(setting.LimitPeopleBytes),
 		table.Sessions:    limit(setting.LimitAllSessions) * session, // includes the idle status of each session
 		table.Users:       users * people.FewKeyedPosts * 72,
 		table.Rooms:       limit(setting.LimitAllRooms) * 4 * limit(setting.LimitTopic),
@@ -65,7 +65,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Memberships: 0, table.Invitations: 0, table.Profiles: 0, table.Aways: 0, table.Idles: 0, table.Keys: 0, table.Codes: 0,
 		table.Bots: 0, table.Offers: 0, table.Purposes: 0, table.RoomsMade: 0, table.ReadOnlyRooms: 0,
 		table.WaitingRooms: 0, table.Writers: 0, table.LearnedHostKeys: 0,
-		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0, table.TeamNames: 0,
+		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0, table.TeamNicks: 0,
 		table.RoomsLastHere: 0, table.MembersLastHere: 0, table.DefaultRooms: 0, table.InheritedKeys: 0, table.PushTopics: 0,
 		table.RemovalCauses: 0, table.CalledRooms: 0, table.ExposedPushTopics: 0,
 
@@ -88,7 +88,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Forgotten:       forgotten.MaxErasures * (boundedlog.KeyCost + boundedlog.EntryCost),
 		table.Origins:         origin.MaxAll,
 		table.AuditLog:        audit.MaxBytes + audit.MaxEntries*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),
-		table.RefusedNames:    refused.Max * refused.MaxCost,
+		table.RefusedNicks:    refused.Max * refused.MaxCost,
 		table.RegisteredRooms: limit(setting.LimitAllRooms) * 200,
 		table.Allowances:      limit(setting.LimitAllowed) * ban.AllowanceCost, // entries beyond the limit are counted in UserBytes
 	}

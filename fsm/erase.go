@@ -235,7 +235,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 		t.forgotten.RemainingCooldown(forgotten.AnyUser, selfEraseGlobalInterval, t.Now)); wait > 0 {
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Reason: "erasure"}}
 	}
-	name, _ := t.TeamName(s.Identity) // the audit entry may name the erased user only by their team nickname
+	name, _ := t.TeamNick(s.Identity) // the audit entry may name the erased user only by their team nickname
 	at := t.eraseUser(identities, turn.Event{})
 	if t.meta.level >= forgetRulesLevel {
 		t.auditLog.AddByUser(t.Turn, audit.Entry{

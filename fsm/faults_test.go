@@ -463,7 +463,7 @@ func reorderSnapshotRows(r *faultyReplica, bodies [][]byte) [][]byte {
 	for _, n := range names {
 		n.Ownership.Serialize(e.Coder())
 	}
-	bodies[table.Names-1] = e.Bytes()
+	bodies[table.Nicks-1] = e.Bytes()
 	return bodies
 }
 

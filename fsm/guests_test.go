@@ -159,7 +159,7 @@ func TestGuestCannotUseFeaturesThatRequireKey(t *testing.T) {
 	aliceToken := st.s.Lease().Nick("alice").Token
 	st.mustApply(incB, OpenCode{sessionID(incB, 1), aliceToken, keyring.Proof{1}})
 	st.wantRefused(incA, AddKey{carol.First(), keyring.Proof{1}}, NoKey)
-	st.wantRefused(incB, SetIgnored{sessionID(incB, 1), aliceToken, dave, true}, NoSuchName)
+	st.wantRefused(incB, SetIgnored{sessionID(incB, 1), aliceToken, dave, true}, NoSuchNick)
 }
 
 // With a session limit of one, a guest's second login evicts the guest's first session. Guests have no grace period,

@@ -77,7 +77,7 @@ func TestDirectMessagesAreStoredForOfflineUsers(t *testing.T) {
 	if got := st.s.History().After(place, id.Event{}); len(got) != 1 || got[0].Text != "psst" || got[0].To != alice {
 		t.Fatalf("kept is %+v", got)
 	}
-	st.wantRefused(incB, Post{Session: sessionID(incB, 1), Token: token, To: "nobody", Text: "x"}, NoSuchName)
+	st.wantRefused(incB, Post{Session: sessionID(incB, 1), Token: token, To: "nobody", Text: "x"}, NoSuchNick)
 }
 
 func TestDuplicateAndOutOfOrderProposalsAreNotExecuted(t *testing.T) {

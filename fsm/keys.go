@@ -128,7 +128,7 @@ func (t *tx) checkKeyAssignable(who id.Identity, key id.Fingerprint) (Answer, bo
 	if (known && owner != who) || (!known && operator && !targetIsOperator) {
 		return refuse(KeyTaken), false
 	}
-	if _, onTeam := t.TeamName(owner); onTeam && owner != who {
+	if _, onTeam := t.TeamNick(owner); onTeam && owner != who {
 		return refuse(OfTeam), false
 	}
 	if b, banned := t.ApplicableBan("", ban.Out, key.Own()); banned {
@@ -273,7 +273,7 @@ func (c AssignKey) run(t *tx) Answer {
 		return refuse(NoKey)
 	}
 	if _, known := t.users.Get(c.Who); !known {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	if a, ok := t.checkKeyAssignable(c.Who, c.Key); !ok {
 		return a

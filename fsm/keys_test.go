@@ -251,7 +251,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 
 func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st, phoneSession := newLostKeyHarness(t)
-	st.wantRefused(incA, AssignKey{"SHA256:unknown", phone, ""}, NoSuchName)
+	st.wantRefused(incA, AssignKey{"SHA256:unknown", phone, ""}, NoSuchNick)
 	st.wantRefused(incA, AssignKey{id.Guest("1"), phone, ""}, NoKey)
 	st.wantRefused(incA, AssignKey{alice, id.Guest("1").First(), ""}, NoKey)
 	token := st.s.Lease().Nick("stray").Token

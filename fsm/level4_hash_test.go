@@ -238,7 +238,7 @@ func (w *level4Workload) randomColleague() (id.Fingerprint, id.Identity) {
 
 // randomNickOf returns the user's team nickname, another nickname of the user, or a contested nickname.
 func (w *level4Workload) randomNickOf(who id.Identity) lease.Nick {
-	if name, onTeam := w.s.TeamName(who); onTeam && !w.oneIn(3) {
+	if name, onTeam := w.s.TeamNick(who); onTeam && !w.oneIn(3) {
 		return name
 	}
 	return oneOf(w.level2Workload, nick(string(who)+"0"), nick(string(who)+"1"), w.randomNick())

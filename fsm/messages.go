@@ -123,7 +123,7 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	}
 	to := t.lease.Nick(c.To)
 	if to.State == lease.Free {
-		return refuse(NoSuchName), false
+		return refuse(NoSuchNick), false
 	}
 	if c.Owner != "" && c.Owner != to.Owner {
 		return refuse(NotTheirs), false

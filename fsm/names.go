@@ -13,11 +13,11 @@ import (
 	"moniker/fsm/wire"
 )
 
-// autoRegister registers a newly claimed nickname if RegistersNames is true. It skips exec sessions, because they
+// autoRegister registers a newly claimed nickname if RegistersNicks is true. It skips exec sessions, because they
 // claim whichever nickname is available. A user who already has a registered nickname gets another registration only
 // if they stay below limit.names, because a user at that limit could not rename.
 func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
-	if !t.RegistersNames() || who.Guest() || p == lease.ForCommand {
+	if !t.RegistersNicks() || who.Guest() || p == lease.ForCommand {
 		return
 	}
 	var registered int64
@@ -100,7 +100,7 @@ func (c ReleaseUnusedNick) run(t *tx) Answer {
 	n := t.lease.Nick(c.Key)
 	switch {
 	case n.State == lease.Free || n.Owner != s.Identity:
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	case n.Team:
 		return refuse(OfTeam)
 	case n.State == lease.Held:
@@ -179,7 +179,7 @@ func (c SetKept) run(t *tx) Answer {
 	}
 	at, ok := t.lease.Register(t.Turn, c.Key, c.Keep, c.By)
 	if !ok {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	return okWithEvent(at)
 }
@@ -206,7 +206,7 @@ func (c FreeNick) run(t *tx) Answer {
 	}
 	at, ok := t.lease.Expel(t.Turn, c.Key, turn.ByOperator, c.By)
 	if !ok {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	return okWithEvent(at)
 }
@@ -236,7 +236,7 @@ func (c RenameNick) run(t *tx) Answer {
 	case !c.To.Valid():
 		return refuse(BadName)
 	case old.State == lease.Free:
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	case old.Team && c.To.Key != c.Key:
 		return refuse(OfTeam)
 	case old.State != lease.Held:
@@ -307,8 +307,8 @@ func (c PermitNick) run(t *tx) Answer {
 }
 
 // newBlockedNickRow returns a row that blocks a nickname for one identity, or for all users if the identity is empty.
-func newBlockedNickRow(n lease.Nick, who, by id.Identity) refused.Name {
-	return refused.Name{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
+func newBlockedNickRow(n lease.Nick, who, by id.Identity) refused.Nick {
+	return refused.Nick{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
 }
 
 // MayReserve checks whether a conflicting owner or a nickname limit would prevent ReserveNick. It returns the

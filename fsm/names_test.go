@@ -139,7 +139,7 @@ func TestOperatorCanForceNickRelease(t *testing.T) {
 	if got := st.attach(sessionID(incA, 2), bob, nick("alice")).Token; got <= tok {
 		t.Fatalf("the grant after it has token %s, the one before %s", got, tok)
 	}
-	st.wantRefused(incA, FreeNick{"nobody", ""}, NoSuchName)
+	st.wantRefused(incA, FreeNick{"nobody", ""}, NoSuchNick)
 }
 
 // FreeNick immediately releases a nickname that is in its grace period, or whose only sessions belong to an ended
@@ -284,10 +284,10 @@ func TestOwnerCanReleaseNickThatHasNoSession(t *testing.T) {
 	bobToken := st.attach(sessionID(incB, 2), bob, nick("bob")).Token
 	st.wantRefused(incA, ReleaseUnusedNick{s, token, "al"}, InUse)
 	st.wantRefused(incA, ReleaseUnusedNick{s, token, "work"}, InUse)
-	st.wantRefused(incA, ReleaseUnusedNick{s, token, "bob"}, NoSuchName)
-	st.wantRefused(incA, ReleaseUnusedNick{s, token, "nobody"}, NoSuchName)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "bob"}, NoSuchNick)
+	st.wantRefused(incA, ReleaseUnusedNick{s, token, "nobody"}, NoSuchNick)
 	st.wantRefused(incA, ReleaseUnusedNick{s, token + 9, "alice"}, Fenced)
-	st.wantRefused(incB, ReleaseUnusedNick{sessionID(incB, 2), bobToken, "alice"}, NoSuchName)
+	st.wantRefused(incB, ReleaseUnusedNick{sessionID(incB, 2), bobToken, "alice"}, NoSuchNick)
 	st.mustApply(incA, ReleaseUnusedNick{s, token, "alice"}) // the nickname is reserved
 	st.wantEvents(turn.Freed)
 	st.wantNick("alice", lease.Free, "")
@@ -314,7 +314,7 @@ func TestOperatorCanReserveNick(t *testing.T) {
 	st.mustApply(incA, Release{Session: sessionID(incA, 2)})
 	st.mustApply(incA, SetKept{"carol", false, alice})
 	st.wantEvents(turn.Freed)
-	st.wantRefused(incA, SetKept{"carol", true, alice}, NoSuchName)
+	st.wantRefused(incA, SetKept{"carol", true, alice}, NoSuchNick)
 	st.wantRefused(incA, ReserveNick{nick("x"), "", alice}, BadName)
 	st.setSetting(setting.LimitNames, 1)
 	st.mustApply(incA, ReserveNick{nick("x"), carol, alice})

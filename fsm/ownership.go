@@ -218,7 +218,7 @@ func (c Renew) serializeFields(x *wire.Coder) Command {
 // Release ends a session and releases its nickname without a grace period, as /release does. A nickname that has other
 // sessions stays held.
 //
-// A released nickname is free, or reserved for its owner if it is registered. While State.RegistersNames is true, a
+// A released nickname is free, or reserved for its owner if it is registered. While State.RegistersNicks is true, a
 // release also ends the registration, because the registration was automatic. A team nickname stays reserved.
 type Release struct {
 	Session id.Session
@@ -231,7 +231,7 @@ func (c Release) run(t *tx) Answer {
 		return refuse(NoSession)
 	}
 	t.applyReadPositions(c.Session.Incarnation, c.Reads)
-	if n := t.lease.Nick(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
+	if n := t.lease.Nick(s.Nick); t.RegistersNicks() && len(n.Live) == 1 && !n.Team {
 		t.lease.Register(t.Turn, s.Nick, false, "")
 	}
 	return okWithEvent(t.lease.Release(t.Turn, s, t.nickExpiryPeriods(), turn.Quit))

@@ -96,7 +96,7 @@ func (c SetIgnored) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	if _, known := t.users.Get(c.Who); c.Who.Guest() && !known {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	mine := t.profiles.Of(s.Identity)
 	if limit := t.setting.Get(setting.LimitIgnored); c.On && !mine.Ignoring(c.Who) && int64(len(mine.Ignores)) >= limit {

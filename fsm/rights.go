@@ -117,9 +117,9 @@ func (s *State) MayLogIn(who id.Identity) bool {
 	return !banned && !s.Unlisted(who) && !s.Unregistered(who)
 }
 
-// RegistersNames reports whether nicknames are registered automatically when they are claimed. It returns false while
+// RegistersNicks reports whether nicknames are registered automatically when they are claimed. It returns false while
 // only registered users may log in, because in that mode operators decide who is registered.
-func (s *State) RegistersNames() bool {
+func (s *State) RegistersNicks() bool {
 	return s.setting.Get(setting.RegistrationAuto) == 1 && s.setting.Get(setting.Registered) == 0
 }
 

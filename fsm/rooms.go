@@ -427,7 +427,7 @@ func (c Invite) run(t *tx) Answer {
 		return a
 	}
 	if _, known := t.users.Get(c.Who); !known {
-		return refuse(NoSuchName)
+		return refuse(NoSuchNick)
 	}
 	seat := room.Participant{Place: c.Room, Who: c.Who}
 	if _, invited := t.rooms.Invitation(seat); invited || t.rooms.In(c.Room, c.Who) {

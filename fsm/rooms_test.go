@@ -212,7 +212,7 @@ func TestInvitationToPrivateRoomWorksOnce(t *testing.T) {
 	}
 	c.wantRefused(incA, Invite{c.session[clara], c.token[clara], "#r", "SHA256:dave"}, NotOperator)
 	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", bob}, Exists)
-	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", "SHA256:zed"}, NoSuchName)
+	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", "SHA256:zed"}, NoSuchNick)
 	c.mustApply(incA, Invite{c.session[alice], c.token[alice], "#r", "SHA256:dave"})
 	c.wantRefused(incA, Invite{c.session[alice], c.token[alice], "#r", "SHA256:dave"}, Exists)
 	c.wantRefused(incA, RoomKick{c.session[clara], c.token[clara], "#r", "SHA256:dave", ""}, NotOperator)
@@ -453,7 +453,7 @@ func TestOperatorRenamesUser(t *testing.T) {
 	c := newRoomHarness(t)
 	c.attach(sessionID(incB, 1), bob, nick("bob"))
 	c.mustApply(incA, KeepNick{c.session[bob], c.token[bob], true})
-	c.wantRefused(incA, RenameNick{"zed", nick("robert"), ""}, NoSuchName)
+	c.wantRefused(incA, RenameNick{"zed", nick("robert"), ""}, NoSuchNick)
 	c.wantRefused(incA, RenameNick{"bob", nick("alice"), ""}, Taken)
 	a := c.mustApply(incA, RenameNick{"bob", nick("robert"), alice})
 	c.wantNick("bob", lease.Free, "")

@@ -99,7 +99,7 @@ func TestSuspensionLosesNoKeyRightOrPushTopic(t *testing.T) {
 		u.mustApply(SetPush{Value: profile.Text, Topic: "first"})
 		access := func() string {
 			s := st.s
-			name, _ := s.TeamName(alice)
+			name, _ := s.TeamNick(alice)
 			return fmt.Sprintf("%+v", []any{s.ListedKeys(), s.Keys().Of(alice), s.Members().Operators(), name, s.IsRoomOperator(chess, alice), s.Profiles().Rows()})
 		}
 		before := access()

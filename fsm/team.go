@@ -12,8 +12,8 @@ import (
 // not expire. Commands that would remove a team nickname from its owner are refused with OfTeam, unless they erase
 // the user. Members' keys and access use the ordinary mechanisms in keys.go and allowlist.go.
 
-// TeamName returns a user's team nickname, and false if the user is not a team member.
-func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
+// TeamNick returns a user's team nickname, and false if the user is not a team member.
+func (s *State) TeamNick(who id.Identity) (lease.Nick, bool) {
 	for _, key := range s.lease.Owned(who) {
 		if n := s.lease.Row(key); n.Team {
 			return n.Nick, true
@@ -43,7 +43,7 @@ func (c JoinTeam) run(t *tx) Answer {
 	if a.Code != OK || name.Team {
 		return a
 	}
-	if old, renamed := t.TeamName(name.Owner); renamed {
+	if old, renamed := t.TeamNick(name.Owner); renamed {
 		t.renameTeamMember(old.Key, name.Nick, c.By)
 	}
 	t.lease.SetTeam(t.Turn, c.Nick.Key, true, t.nickExpiryPeriods())
@@ -81,7 +81,7 @@ func (c LeaveTeam) run(t *tx) Answer {
 	if a, newer := RefuseNewer(c, t.meta.level); newer {
 		return a
 	}
-	name, onTeam := t.TeamName(c.Who)
+	name, onTeam := t.TeamNick(c.Who)
 	if !onTeam {
 		return refuse(NotThere)
 	}

@@ -85,7 +85,7 @@ func TestNewTeamNickReplacesOldOne(t *testing.T) {
 	}
 	st.wantEvents()
 	st.wantNick("alice", lease.Free, "")
-	if got, _ := st.s.TeamName(alice); got != nick("ali") {
+	if got, _ := st.s.TeamNick(alice); got != nick("ali") {
 		t.Errorf("her name is %v", got)
 	}
 }

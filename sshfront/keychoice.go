@@ -155,7 +155,7 @@ func (k *keySelector) shouldReplaceFallback(key id.Fingerprint) bool {
 
 func isTeamKey(st *fsm.State, key id.Fingerprint) bool {
 	who, valid := st.Keys().Who(key)
-	_, ofTeam := st.TeamName(who)
+	_, ofTeam := st.TeamNick(who)
 	return ofTeam && valid && !st.UnlistedKey(key)
 }
 

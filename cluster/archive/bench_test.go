@@ -85,7 +85,7 @@ func benchQueries(rows int) map[string]archival.Query {
 		"common/quiet": {Spans: spans("quiet"), Terms: []string{syntheticWord(3)}},
 		"rare/large":   {Spans: spans("lobby"), Terms: []string{syntheticWord(40_001)}},
 		"rare/spans":   {Spans: fifty, Partner: "person3", Terms: []string{syntheticWord(40_001)}},
-		"word/author":  {Spans: spans("lobby"), Terms: []string{syntheticWord(99)}, Names: []string{"nick-person7"}},
+		"word/author":  {Spans: spans("lobby"), Terms: []string{syntheticWord(99)}, Nicks: []string{"nick-person7"}},
 		"author":       {Spans: spans("lobby"), Authors: []id.Identity{"person7"}},
 		"scan":         {Spans: spans("lobby"), Terms: []string{"zz"}},
 	}

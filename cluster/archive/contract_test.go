@@ -91,7 +91,7 @@ func assertEqual(t testingT, what string, got, want any) {
 
 func withMatchFunc(q archival.Query) archival.Query {
 	q.Match = func(r *archival.Row) bool {
-		by := len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, strings.ToLower(r.Nick))
+		by := len(q.Authors)+len(q.Nicks) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Nicks, strings.ToLower(r.Nick))
 		return by && !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(strings.ToLower(r.Text), term) })
 	}
 	return q
@@ -203,7 +203,7 @@ func (g *historyGenerator) drawQuery() archival.Query {
 			}
 			slices.SortFunc(q.IDs, id.Event.Compare)
 		},
-		func() { q.Names = []string{"bob"} },
+		func() { q.Nicks = []string{"bob"} },
 	} {
 		if g.drawIntN(4) == 3 {
 			set()

@@ -173,7 +173,7 @@ func TestSearchWorkPerResultPageIsBounded(t *testing.T) {
 	finishBackgroundWork(t, d)
 	want("a word", archival.Query{Terms: []string{"needle"}}, true)
 	want("an author", archival.Query{Authors: []id.Identity{"ann"}}, true)
-	want("a name", archival.Query{Names: []string{"nick-ann"}}, true)
+	want("a name", archival.Query{Nicks: []string{"nick-ann"}}, true)
 	want("a date", archival.Query{Until: 2}, true)
 	want("a short term", archival.Query{Terms: []string{"zz"}}, false)
 

@@ -166,7 +166,7 @@ func queryClauses(q *archival.Query) (clauses []clause) {
 	for _, who := range q.Authors {
 		authors = append(authors, nameToken(tokenKindAuthor, who))
 	}
-	for _, name := range q.Names {
+	for _, name := range q.Nicks {
 		authors = append(authors, nameToken(tokenKindNick, name))
 	}
 	if len(authors) > 0 {

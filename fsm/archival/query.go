@@ -47,13 +47,13 @@ type Query struct {
 	// rows. Match must not retain the row or block.
 	Match func(*Row) bool
 
-	// Terms, Authors and Names are hints that let an archive use its search index. Match must reject every row that
+	// Terms, Authors and Nicks are hints that let an archive use its search index. Match must reject every row that
 	// the hints exclude. A row is excluded if its folded text (Message.Sentence) does not contain every term. If
-	// Authors or Names is set, a row is also excluded unless its author is in Authors or its folded nickname is in
-	// Names. A term contains no spaces.
+	// Authors or Nicks is set, a row is also excluded unless its author is in Authors or its folded nickname is in
+	// Nicks. A term contains no spaces.
 	Terms   []string
 	Authors []id.Identity
-	Names   []string
+	Nicks   []string
 
 	For id.Identity // the requesting user, if any; an archive divides its search time among users
 
@@ -66,7 +66,7 @@ type Query struct {
 
 // Searches reports whether the query counts messages or searches by word or author. Such a query may read many rows
 // to return a small result.
-func (q *Query) Searches() bool { return q.isCount || len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
+func (q *Query) Searches() bool { return q.isCount || len(q.Terms)+len(q.Authors)+len(q.Nicks) > 0 }
 
 // Bounds reports whether a row lies within the places, event range, time range and IDs that the query selects.
 func (q *Query) Bounds(r *Row) bool {

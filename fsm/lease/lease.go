@@ -248,12 +248,12 @@ func (t *Table) putName(tn *turn.Turn, n Ownership) {
 	}
 	t.names.Put(nameRow{n})
 	t.ix.updateExpiry(n)
-	n.Serialize(tn.Journal.Put(table.Names))
+	n.Serialize(tn.Journal.Put(table.Nicks))
 }
 
 func (t *Table) deleteName(tn *turn.Turn, n Ownership) {
 	t.ix.removeName(n)
 	t.names.Delete(n.Nick.Key)
 	t.ix.expiries.Delete(n.Nick.Key)
-	tn.Journal.Delete(table.Names, n.Nick.Key)
+	tn.Journal.Delete(table.Nicks, n.Nick.Key)
 }

@@ -49,7 +49,7 @@ func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
 		r.ReservedUntil = tn.Now.Add(keep.Reserved)
 	}
 	t.putName(tn, r.Ownership)
-	r.serializeTeamFlag(tn.Journal.Put(table.TeamNames))
+	r.serializeTeamFlag(tn.Journal.Put(table.TeamNicks))
 }
 
 // Team returns the nicknames that have the Team flag, sorted by key. It scans all nicknames.

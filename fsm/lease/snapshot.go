@@ -16,7 +16,7 @@ import (
 func (t *Table) Parts() []table.Part {
 	updateExpiry := func(r nameRow) { t.ix.updateExpiry(r.Ownership) }
 	incarnations := table.RowsPart(table.Incarnations, t.incarnations, nil)
-	names := table.RowsPart(table.Names, t.names, updateExpiry)
+	names := table.RowsPart(table.Nicks, t.names, updateExpiry)
 	return []table.Part{
 		{
 			Section: table.Incarnations,
@@ -35,7 +35,7 @@ func (t *Table) Parts() []table.Part {
 		},
 		table.RowsPart(table.Sessions, t.sessions, nil),
 		{
-			Section: table.Names, Clone: names.Clone, Watch: names.Watch,
+			Section: table.Nicks, Clone: names.Clone, Watch: names.Watch,
 			Code: func(x *wire.Coder) { // this section is decoded after the incarnations and sessions, so the index can be rebuilt here
 				names.Code(x)
 				if x.Reading() && x.Err() == nil {
@@ -45,7 +45,7 @@ func (t *Table) Parts() []table.Part {
 		},
 		table.ColumnPart(table.Purposes, t.sessions, (*Session).serializePurpose, nil),
 		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).serializeAttachIndex, nil),
-		table.ColumnPart(table.TeamNames, t.names, (*nameRow).serializeTeamFlag, updateExpiry),
+		table.ColumnPart(table.TeamNicks, t.names, (*nameRow).serializeTeamFlag, updateExpiry),
 	}
 }
 

@@ -226,8 +226,8 @@ func (t *Table) LongestGone() (id.Identity, bool) {
 	return who, ok
 }
 
-// NamesChanged updates whether a user can be evicted. It must be called after the user gains or loses a nickname.
-func (t *Table) NamesChanged(who id.Identity) {
+// NicksChanged updates whether a user can be evicted. It must be called after the user gains or loses a nickname.
+func (t *Table) NicksChanged(who id.Identity) {
 	if p, ok := t.rows.Get(who); ok {
 		t.updateEvictionQueue(p)
 	}

@@ -73,7 +73,7 @@ func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 				tab.Left(now, who)
 			case 2:
 				named[who] = !named[who]
-				tab.NamesChanged(who)
+				tab.NicksChanged(who)
 			case 3:
 				restored := New(hasName)
 				tabletest.Copy(rt, tab.Parts(), restored.Parts())

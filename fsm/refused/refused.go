@@ -36,8 +36,8 @@ func (i ID) Compare(o ID) int { return cmp.Or(cmp.Compare(i.Key, o.Key), cmp.Com
 
 func (i ID) shard() uint32 { return table.ShardString(i.Key) }
 
-// Name is a blocked nickname. Look-alike nicknames are blocked too.
-type Name struct {
+// Nick is a blocked nickname. Look-alike nicknames are blocked too.
+type Nick struct {
 	ID        ID
 	Display   string
 	Skeletons [2]string
@@ -46,10 +46,10 @@ type Name struct {
 }
 
 // Key implements table.Row.
-func (n Name) Key() ID { return n.ID }
+func (n Nick) Key() ID { return n.ID }
 
 // Serialize implements wire.Serializable.
-func (n *Name) Serialize(x *wire.Coder) {
+func (n *Nick) Serialize(x *wire.Coder) {
 	wire.String(x, &n.ID.Key, maxName)
 	wire.String(x, &n.ID.Who, maxIdentity)
 	wire.String(x, &n.Display, maxName)
@@ -68,16 +68,16 @@ type Table struct {
 	byIdentity map[id.Identity][]ID // identity -> sorted IDs of the nicknames blocked only for that identity
 }
 
-type nameMap table.Map[ID, Name]
+type nameMap table.Map[ID, Nick]
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{},
+	return &Table{rows: table.NewMap[ID, Nick](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{},
 		byKey: map[string][]ID{}, byIdentity: map[id.Identity][]ID{}}
 }
 
-// Names returns all blocked nicknames, sorted by ID.
-func (t *Table) Names() []Name { return t.rows.Sorted() }
+// Nicks returns all blocked nicknames, sorted by ID.
+func (t *Table) Nicks() []Nick { return t.rows.Sorted() }
 
 // Len returns the number of rows.
 func (t *Table) Len() int { return t.rows.Len() }
@@ -85,8 +85,8 @@ func (t *Table) Len() int { return t.rows.Len() }
 // Has reports whether a row with the given ID exists.
 func (t *Table) Has(i ID) bool { return t.rows.Has(i) }
 
-// Named reports whether a nickname is blocked for at least one user.
-func (t *Table) Named(key string) bool { return len(t.byKey[key]) > 0 }
+// HasNick reports whether a nickname is blocked for at least one user.
+func (t *Table) HasNick(key string) bool { return len(t.byKey[key]) > 0 }
 
 // Refuses reports whether a nickname with the given skeletons is blocked for an identity.
 func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
@@ -101,15 +101,15 @@ func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
 }
 
 // Put adds a row, or replaces it.
-func (t *Table) Put(tn *turn.Turn, n Name) id.Event {
+func (t *Table) Put(tn *turn.Turn, n Nick) id.Event {
 	if old, ok := t.rows.Get(n.ID); ok {
 		t.removeFromIndexes(old)
 	}
 	n.Wall = tn.Wall
 	t.rows.Put(n)
 	t.addToIndexes(n)
-	n.Serialize(tn.Journal.Put(table.RefusedNames))
-	return tn.Emit(turn.Event{Kind: turn.NameRefused, Key: n.ID.Key, Nick: n.Display, Identity: n.ID.Who, By: n.By})
+	n.Serialize(tn.Journal.Put(table.RefusedNicks))
+	return tn.Emit(turn.Event{Kind: turn.NickRefused, Key: n.ID.Key, Nick: n.Display, Identity: n.ID.Who, By: n.By})
 }
 
 // Drop unblocks a nickname by removing both its global and its per-user rows. It returns the last emitted event, or
@@ -118,7 +118,7 @@ func (t *Table) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok
 	for _, i := range slices.Clone(t.byKey[key]) {
 		n, _ := t.rows.Get(i)
 		t.remove(tn, n)
-		at, ok = tn.Emit(turn.Event{Kind: turn.NamePermitted, Key: key, Nick: n.Display, Identity: i.Who, By: by}), true
+		at, ok = tn.Emit(turn.Event{Kind: turn.NickPermitted, Key: key, Nick: n.Display, Identity: i.Who, By: by}), true
 	}
 	return at, ok
 }
@@ -138,13 +138,13 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	}
 }
 
-func (t *Table) remove(tn *turn.Turn, n Name) {
+func (t *Table) remove(tn *turn.Turn, n Nick) {
 	t.removeFromIndexes(n)
 	t.rows.Delete(n.ID)
-	tn.Journal.Delete(table.RefusedNames, n.ID.Key+" "+string(n.ID.Who))
+	tn.Journal.Delete(table.RefusedNicks, n.ID.Key+" "+string(n.ID.Who))
 }
 
-func (t *Table) addToIndexes(n Name) {
+func (t *Table) addToIndexes(n Nick) {
 	for _, s := range n.Skeletons {
 		insertSortedID(t.bySkeleton, s, n.ID)
 	}
@@ -154,7 +154,7 @@ func (t *Table) addToIndexes(n Name) {
 	}
 }
 
-func (t *Table) removeFromIndexes(n Name) {
+func (t *Table) removeFromIndexes(n Nick) {
 	for _, s := range n.Skeletons {
 		deleteSortedID(t.bySkeleton, s, n.ID)
 	}
@@ -179,7 +179,7 @@ func deleteSortedID[K comparable](m map[K][]ID, k K, i ID) {
 
 // Parts returns the table's snapshot section.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.RowsPart(table.RefusedNames, t.rows, t.addToIndexes)}
+	return []table.Part{table.RowsPart(table.RefusedNicks, t.rows, t.addToIndexes)}
 }
 
 // Check returns an error for the first violated invariant, or nil.

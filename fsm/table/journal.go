@@ -15,7 +15,7 @@ const (
 	Incarnations
 	Streams
 	Sessions
-	Names
+	Nicks
 	Users
 	Rooms
 	Memberships
@@ -34,7 +34,7 @@ const (
 	AuditLog // first section of feature level 2
 	Drafts
 	Bots
-	RefusedNames
+	RefusedNicks
 	Origins
 	RegisteredRooms
 	Removals
@@ -53,7 +53,7 @@ const (
 	RoomAges
 	Erased
 	Forgotten
-	TeamNames // first section of feature level 4
+	TeamNicks // first section of feature level 4
 	RoomsLastHere
 	MembersLastHere
 	DefaultRooms // first section of feature level 5

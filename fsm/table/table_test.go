@@ -132,13 +132,13 @@ func TestJournalEncodesDistinctChangesDifferently(t *testing.T) {
 	var seen [][]byte
 	for _, record := range []func(*Journal){
 		func(*Journal) {},
-		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Names)) },
-		func(j *Journal) { (&row{2, 1}).Serialize(j.Put(Names)) },
+		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Nicks)) },
+		func(j *Journal) { (&row{2, 1}).Serialize(j.Put(Nicks)) },
 		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Sessions)) },
-		func(j *Journal) { j.Delete(Names, "1") },
-		func(j *Journal) { j.Delete(Names, "2") },
-		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Names)); j.Delete(Names, "1") },
-		func(j *Journal) { j.Delete(Names, "1"); (&row{1, 2}).Serialize(j.Put(Names)) },
+		func(j *Journal) { j.Delete(Nicks, "1") },
+		func(j *Journal) { j.Delete(Nicks, "2") },
+		func(j *Journal) { (&row{1, 2}).Serialize(j.Put(Nicks)); j.Delete(Nicks, "1") },
+		func(j *Journal) { j.Delete(Nicks, "1"); (&row{1, 2}).Serialize(j.Put(Nicks)) },
 	} {
 		var j Journal
 		(&row{9, 9}).Serialize(j.Put(Meta))
@@ -199,7 +199,7 @@ func TestDamagedRowCountReservesNoMemory(t *testing.T) {
 	e.Raw(make([]byte, count)) // the second row repeats the first
 	m := NewMap[int, row](func(k int) uint32 { return uint32(k) }, cmp.Compare[int], nil)
 	x := wire.NewDecoder(e.Bytes()).Coder()
-	RowsPart(Names, m, nil).Code(x)
+	RowsPart(Nicks, m, nil).Code(x)
 	if reserved := cap(m.sortedKeys()); x.Err() == nil || reserved > reserveFactor {
 		t.Errorf("decoding reserved %d keys and returned %v", reserved, x.Err())
 	}

@@ -94,8 +94,8 @@ const (
 	LevelRaised                         // e.Identity raised the feature level to e.Text
 	AuditEntryBegun                     // an admin action started; e.Identity is the operator, or empty for a local user
 	BotCalled                           // e.Identity sent slash command e.Key with arguments e.Text to bot e.To in e.Place
-	NameRefused                         // an operator blocked nickname e.Key, for all users unless e.Identity is set
-	NamePermitted                       // an operator unblocked nickname e.Key
+	NickRefused                         // an operator blocked nickname e.Key, for all users unless e.Identity is set
+	NickPermitted                       // an operator unblocked nickname e.Key
 	Cleared                             // operator e.By deleted the messages of e.Identity in e.Place; e.Text is their count
 	RoomForRegistered                   // e.Identity restricted room e.Place to registered users
 	RoomForAll                          // e.Identity reopened room e.Place to unregistered users

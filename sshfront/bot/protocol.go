@@ -172,7 +172,7 @@ var errorNames = map[fsm.Code]string{
 	fsm.Full:         "full",
 	fsm.TooLong:      codeTooLong,
 	fsm.NotInRoom:    "not in room",
-	fsm.NoSuchName:   "no such name",
+	fsm.NoSuchNick:   "no such name",
 	fsm.NotThere:     "no such message",
 	fsm.NotTheirs:    "other owner",
 	fsm.Banned:       "banned",

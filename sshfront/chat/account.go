@@ -34,7 +34,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 		case on:
 			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display,
 				texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
-		case st.RegistersNames():
+		case st.RegistersNicks():
 			result = lang.New("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, grace)
 		default:
 			result = lang.New("%s is not registered. It stays yours for %s after you leave.", n.Display, grace)
@@ -61,7 +61,7 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(typed.Key) })
 	switch {
 	case n.State == lease.Free:
-		return Change{}, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", typed.Display)
+		return Change{}, newRefusal(fsm.NoSuchNick, "No user has the nickname %s.", typed.Display)
 	case n.Owner != a.Who:
 		return Change{}, newRefusal(fsm.NotTheirs, "%s belongs to another user.", n.Display)
 	case n.Team:

@@ -121,7 +121,7 @@ func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	var rooms []string
 	a.View(func(st *fsm.State) {
 		rooms = slices.Clone(st.Rooms().Of(a.Who))
-		loses = !st.RegistersNames() && HasRegisteredNick(st, a.Who)
+		loses = !st.RegistersNicks() && HasRegisteredNick(st, a.Who)
 	})
 	loses = loses || a.mayHaveMatch(chathistory.Query{Conversations: true}) ||
 		slices.ContainsFunc(rooms, func(name string) bool { return a.effectOfLeaving(name, a.Who).losesMessages })
@@ -145,7 +145,7 @@ func (a Actor) EraseAccountPrompt() (text, question string, err error) {
 	var closed, ofTeam bool
 	var emptied, remaining []string
 	a.View(func(st *fsm.State) {
-		_, ofTeam = st.TeamName(a.Who)
+		_, ofTeam = st.TeamNick(a.Who)
 		emptied = RoomsErasedOnLeave(st, a.Who)
 		remaining = RemovedKeyWarnings(a.Lang, st, a.Who)
 		names = len(st.Lease().Owned(a.Who))

@@ -92,5 +92,5 @@ func (a Actor) FormatDayAndTime(w id.Wall) string {
 // text if DescribeDepartedUser returns nil.
 func (a Actor) departedUserError(former User, fallback *lang.Phrase) error {
 	reason := fsm.Query(a.View, func(st *fsm.State) *lang.Phrase { return a.DescribeDepartedUser(st, former) })
-	return &Refusal{Code: fsm.NoSuchName, Phrase: cmp.Or(reason, fallback)}
+	return &Refusal{Code: fsm.NoSuchNick, Phrase: cmp.Or(reason, fallback)}
 }

@@ -70,7 +70,7 @@ func (a Actor) WhoisByIdentity(who id.Identity) (p record.Whois, err error) {
 		if name, has := ReachableNick(st, who, last.Nick); has {
 			p = record.WhoisOf(st, name, a.Who)
 		} else {
-			err = newRefusal(fsm.NoSuchName, "That user has no nickname now.")
+			err = newRefusal(fsm.NoSuchNick, "That user has no nickname now.")
 		}
 	})
 	return p, err

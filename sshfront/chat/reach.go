@@ -115,7 +115,7 @@ func (a Actor) visitCallable(users []id.Identity, caller id.Identity, visit func
 
 // bestKnownNick returns a user's team nickname, or else the nickname that they used last.
 func bestKnownNick(st *fsm.State, who id.Identity) string {
-	if name, ofTeam := st.TeamName(who); ofTeam {
+	if name, ofTeam := st.TeamNick(who); ofTeam {
 		return name.Display
 	}
 	p, _ := st.Users().Get(who)

@@ -42,9 +42,9 @@ func (a Actor) FindNickOrLookAlike(typed string) (owned lease.Status, err error)
 		return owned, nil
 	}
 	if reason := a.explainUnownedNick(n); reason != nil {
-		return owned, &Refusal{Code: fsm.NoSuchName, Phrase: reason}
+		return owned, &Refusal{Code: fsm.NoSuchNick, Phrase: reason}
 	}
-	return owned, newRefusal(fsm.NoSuchName, "No user has the nickname %s.", n.Display).withHint("/names shows who is connected.")
+	return owned, newRefusal(fsm.NoSuchNick, "No user has the nickname %s.", n.Display).withHint("/names shows who is connected.")
 }
 
 // ResolveOwner looks up the owner of a typed nickname. It refuses a nickname that only looks like an owned one, so that
@@ -55,7 +55,7 @@ func (a Actor) ResolveOwner(typed string) (lease.Status, error) {
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
-	r := newRefusal(fsm.NoSuchName, "No user has the nickname %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
+	r := newRefusal(fsm.NoSuchNick, "No user has the nickname %s, but %s%s looks like it.", n.Display, owned.Display, nickDifference{n.Display, owned.Display})
 	r.SimilarNick = owned.Display
 	return owned, r
 }
@@ -92,7 +92,7 @@ func (a Actor) ResolveMember(typed string) (User, error) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := a.membersByKey(typed)
 		if len(all) == 0 {
-			return User{}, newRefusal(fsm.NoSuchName, "No member's key begins with %s.", texts.Shorten(typed))
+			return User{}, newRefusal(fsm.NoSuchNick, "No member's key begins with %s.", texts.Shorten(typed))
 		}
 		return a.requireSingleMatch(all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), texts.Shorten(typed)))
 	}
@@ -122,7 +122,7 @@ func (a Actor) requireSingleMatch(all []User, description *lang.Phrase) (User, e
 		return all[0], nil
 	}
 	keys := texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(all)))
-	return User{}, newRefusal(fsm.NoSuchName, "%s Type the key of the one you mean: %s", description, keys)
+	return User{}, newRefusal(fsm.NoSuchNick, "%s Type the key of the one you mean: %s", description, keys)
 }
 
 // ResolveInvitee resolves a typed nickname to the user to invite. It never returns a former owner of the nickname.

@@ -122,7 +122,7 @@ func runNick(c Call) Outcome {
 
 // isAutoRegistrationEnabled reports whether the cluster registers nicknames at login.
 func isAutoRegistrationEnabled(c Call) bool {
-	return fsm.Query(c.View, (*fsm.State).RegistersNames)
+	return fsm.Query(c.View, (*fsm.State).RegistersNicks)
 }
 
 // isOnTeamServer reports whether the caller is a team member on a server with an allowlist.

@@ -224,7 +224,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	}
 	late := w.proposedPostForText("alice", "hello") // applied after bob has quit
 	w.quit("bob")
-	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
+	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchNick {
 		t.Errorf("answered %d", a.Code)
 	}
 	if out := postText(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob went offline at 2026-01-06 10:30 UTC and no longer has a nickname." {

@@ -39,12 +39,12 @@ func (a *indexedArchive) Select(ctx context.Context, q archival.Query) (archival
 		a.t.Errorf("the terms are %q", q.Terms)
 	}
 	if isHit := q.Match; isHit != nil {
-		if len(q.Terms)+len(q.Names) == 0 && q.After.IsZero() {
+		if len(q.Terms)+len(q.Nicks) == 0 && q.After.IsZero() {
 			a.fullScans++
 		}
 		q.Match = func(r *archival.Row) bool {
 			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(match.Searchable(r.Sentence()), term) }) &&
-				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, match.Searchable(r.Nick))) && isHit(r)
+				(len(q.Authors)+len(q.Nicks) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Nicks, match.Searchable(r.Nick))) && isHit(r)
 		}
 	}
 	return a.Archive.Select(ctx, q)

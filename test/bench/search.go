@@ -65,7 +65,7 @@ type archiveQuerier interface {
 func (c searchCase) run(querier archiveQuerier) (found int, err error) {
 	query := archival.Query{Spans: []archival.Span{{Place: c.room}}, Before: c.before, Until: c.until, Terms: c.words}
 	if c.author > 0 {
-		query.Authors, query.Names = []id.Identity{generatedAuthor(c.author)}, []string{userName(c.author)}
+		query.Authors, query.Nicks = []id.Identity{generatedAuthor(c.author)}, []string{userName(c.author)}
 	}
 	if c.words != nil {
 		query.Match = func(r *archival.Row) bool {

@@ -31,10 +31,10 @@ func TestRecordedDataHasTeamAndAllowlistOfKeys(t *testing.T) {
 func checkLevel4State(t *testing.T, s *fsm.State, prefix string) {
 	key := func(name string) id.Fingerprint { return id.Fingerprint(fingerprint(prefix + "-" + name)) }
 	colleague, _ := s.Keys().Who(key("tablet"))
-	if name, _ := s.TeamName(colleague); name.Display != prefix+"-mate" {
+	if name, _ := s.TeamNick(colleague); name.Display != prefix+"-mate" {
 		t.Errorf("the colleague's team nickname is %q", name.Display)
 	}
-	if _, onTeam := s.TeamName(key("former").Own()); onTeam {
+	if _, onTeam := s.TeamNick(key("former").Own()); onTeam {
 		t.Error("the former colleague is on the team")
 	}
 	if owner, _ := s.Keys().Who(key("phone")); owner != key("user").Own() {

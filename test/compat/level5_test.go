@@ -35,7 +35,7 @@ func TestRecordedDataHasCertificatesDefaultRoomsAndPush(t *testing.T) {
 func checkLevel5State(t *testing.T, r release, s *fsm.State, prefix string) {
 	accounts, principal := readListing(t, r.dataPath("accounts.txt")), prefix+"-sso@"+currentAuthority
 	sso := id.Identity(accounts["identity of "+principal])
-	if name, _ := s.TeamName(sso); name.Display != nickOf(principal) {
+	if name, _ := s.TeamNick(sso); name.Display != nickOf(principal) {
 		t.Errorf("the team nickname of %s is %q", principal, name.Display)
 	}
 	for _, want := range []struct {

@@ -32,7 +32,7 @@ func (c *company) hasWayBack() bool {
 	return !c.misfiled && !c.right.has(func(l line) bool {
 		own, owner := c.accounts[l.nick], c.state().Lease().Row(l.nick).Owner
 		hasKey := c.right.has(func(m line) bool { return m.nick == l.nick && c.owners[m.credential] == own })
-		name, member := c.state().TeamName(own)
+		name, member := c.state().TeamNick(own)
 		isRenamed := owner != own || member && name.Key != l.nick // a leaver who returns renamed keeps the old nickname too
 		return isRenamed && (owner != "" && owner != own || !hasKey)
 	})

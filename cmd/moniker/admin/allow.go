@@ -62,7 +62,7 @@ func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, ch
 			warnings = append(warnings, removalWarnings(s, who, givenKeys)...)
 			continue
 		}
-		if _, member := s.TeamName(who); hasTeam && !member {
+		if _, member := s.TeamNick(who); hasTeam && !member {
 			warnings = append(warnings, userLabel(s, who)+" is not in the team, so the next `team sync` locks this key out.")
 		}
 		for _, key := range implicitlyAllowedKeys(s, who, givenKeys) {

@@ -207,7 +207,7 @@ func answerToError(a fsm.Answer, subject string) error {
 		return nil
 	case fsm.NoSuchNode:
 		return noSuchNodeError(subject)
-	case fsm.NoSuchName:
+	case fsm.NoSuchNick:
 		return cli.Failf(nickListHint, "no user has the nickname %s.", subject)
 	case fsm.NotThere, fsm.NoSuchToken:
 		return cli.Failf("", "there is no %s.", subject)

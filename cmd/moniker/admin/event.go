@@ -102,8 +102,8 @@ func lookupEventKind(k turn.Kind) eventKindInfo {
 		turn.Forgotten:           {"forgotten", categoryModeration},
 		turn.RoomDeleted:         {"room deleted", categoryModeration},
 		turn.ClosedDeleted:       {"closed deleted", categoryModeration},
-		turn.NameRefused:         {"refused", categoryModeration},
-		turn.NamePermitted:       {"permitted", categoryModeration},
+		turn.NickRefused:         {"refused", categoryModeration},
+		turn.NickPermitted:       {"permitted", categoryModeration},
 
 		turn.DefaultSet:     {"default on", categoryModeration},
 		turn.DefaultCleared: {"default off", categoryModeration},

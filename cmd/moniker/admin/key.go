@@ -249,7 +249,7 @@ func keyWarnings(s *fsm.State, who id.Identity) []string {
 		return warnings
 	}
 	advice := "To add one: moniker admin allow add KEY"
-	if name, member := s.TeamName(who); member {
+	if name, member := s.TeamNick(who); member {
 		advice = "Sync the team file with: --confirm " + cli.QuoteArg(name.Display)
 	}
 	return append(warnings, userLabel(s, who)+" cannot log in, because none of their keys is on the allowlist. "+advice)
@@ -273,7 +273,7 @@ func (c *call) keyAnswerToError(a fsm.Answer, who resolvedTarget, key id.Fingerp
 		return cli.Failf("To list their keys: moniker admin key list "+name, "%s is not a key of %s.", shortKey(key), name)
 	case fsm.LastKey:
 		return cli.Failf("Add another one first: moniker admin key add "+name+" KEY", "%s is the only key of %s.", shortKey(key), name)
-	case fsm.NoSuchName:
+	case fsm.NoSuchNick:
 		return cli.Failf("To give a nickname to the key: moniker admin nick reserve NAME KEY", "the cluster does not remember %s.", name)
 	case fsm.Banned:
 		return cli.Failf("To lift the ban: moniker admin ban remove "+string(key), "%s is banned.", shortKey(key))

@@ -50,7 +50,7 @@ func (c *call) runNickPermit(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	refused := false
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { refused = s.Refused().Named(n.Key) }); err != nil {
+	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { refused = s.Refused().HasNick(n.Key) }); err != nil {
 		return err
 	}
 	if !refused {
@@ -71,7 +71,7 @@ func (c *call) runNickRefusedList(cmd *cobra.Command, _ []string) error {
 	var now timestamp
 	err := c.readState(cmd.Context(), func(s *fsm.State) {
 		now = timestamp(s.Clock())
-		for _, n := range s.Refused().Names() {
+		for _, n := range s.Refused().Nicks() {
 			all = append(all, refusedNickJSON{n.Display, nullString(n.ID.Who), nullString(n.By), timestamp(n.Wall)})
 		}
 	})

@@ -89,7 +89,7 @@ func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes [
 		if ch.shared || ch.Change == changeRemoved {
 			continue
 		}
-		_, member := s.TeamName(ch.Identity) // a member's first key may only stand for the nickname
+		_, member := s.TeamNick(ch.Identity) // a member's first key may only stand for the nickname
 		if hasTeam && !member {
 			warnings = append(warnings, userLabel(s, ch.Identity)+" is not in the team, so the next `team sync` removes this operator. "+
 				"To keep the rights, add the key to the team file.")
@@ -122,7 +122,7 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 		now = timestamp(s.Clock())
 		for _, o := range s.Members().Operators() {
 			j := operatorJSON{Identity: o.ID, Note: nullString(o.Note), By: nullString(o.By), Since: timestamp(o.Wall)}
-			name, _ := s.TeamName(o.ID)
+			name, _ := s.TeamNick(o.ID)
 			person, _ := s.Users().Get(o.ID)
 			j.Nick = nullString(cmp.Or(name.Display, person.Nick))
 			operators = append(operators, j)

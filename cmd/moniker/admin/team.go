@@ -221,7 +221,7 @@ func summarizeTeamChanges(changes []team.Change) string {
 // teamFileReminder returns a reminder to update the team file if the user is a team member. It is for commands other
 // than `team sync` that change a user's keys.
 func teamFileReminder(s *fsm.State, who id.Identity) []string {
-	name, ofTeam := s.TeamName(who)
+	name, ofTeam := s.TeamNick(who)
 	if !ofTeam {
 		return nil
 	}

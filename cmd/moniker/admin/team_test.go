@@ -577,7 +577,7 @@ func TestNickOfWrongAccountCanBeReleasedOnceItIsLockedOut(t *testing.T) {
 	expectOutputContains(t, f.runRequest(teamRequest("--yes", right)), 1, "moniker admin nick release mallory")
 	expectOutputContains(t, f.run(0, "nick release mallory"), 0)
 	expectOutputContains(t, f.runRequest(teamRequest("--confirm mallory", right)), 0)
-	if name, _ := f.State.TeamName(mallory); name.Key != "mallory" || f.State.Unlisted(mallory) {
+	if name, _ := f.State.TeamNick(mallory); name.Key != "mallory" || f.State.Unlisted(mallory) {
 		t.Errorf("the account has the nickname %q, and the list is %v", name.Key, f.State.ListedKeys())
 	}
 }

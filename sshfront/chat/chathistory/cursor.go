@@ -189,7 +189,7 @@ func (c *Cursor) nextPageQuery(got *batch) archival.Query {
 	query := archival.Query{
 		Spans: q.Places, Everywhere: q.Everywhere, For: c.who, IDs: q.ids,
 		After: q.After, Before: q.Before, Since: q.Since, Until: q.Until, Forward: q.Forward,
-		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Names: q.Names,
+		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Nicks: q.Names,
 		Limit: min(got.Rows-len(got.rows), scanRows) + min(extraRows, scanRows),
 		Bytes: scanBytes,
 	}

@@ -288,7 +288,7 @@ func (c *Client) Log(what, reason string) {
 // clients send the local user name by default.
 func (c *Client) LoginName(requested string) string {
 	c.host.View(func(st *fsm.State) {
-		team, ofTeam := st.TeamName(c.who)
+		team, ofTeam := st.TeamNick(c.who)
 		if !ofTeam {
 			return
 		}

@@ -74,7 +74,7 @@ func routeEvent(view func(func(*fsm.State)), e *turn.Event) []subscriberGroup {
 		turn.Unbanned, turn.Muted, turn.Unmuted, turn.Allowed, turn.NotAllowed, turn.OperatorAdded, turn.OperatorRemoved:
 		return to
 	case turn.LeaderStarted, turn.NodeUp, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, turn.TokenMade, turn.TokenSpent,
-		turn.TokenRevoked, turn.LevelRaised, turn.AuditEntryBegun, turn.NameRefused, turn.NamePermitted, turn.ClosedDeleted,
+		turn.TokenRevoked, turn.LevelRaised, turn.AuditEntryBegun, turn.NickRefused, turn.NickPermitted, turn.ClosedDeleted,
 		turn.DefaultSet, turn.DefaultCleared:
 		return nil
 	}

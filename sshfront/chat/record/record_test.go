@@ -141,7 +141,7 @@ func TestEveryEventKindIsExposedOrExplicitlyExcluded(t *testing.T) {
 	notShown := []turn.Kind{
 		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.SettingSet, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
 		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.AuditEntryBegun,
-		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
+		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NickRefused, turn.NickPermitted,
 		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
 		turn.Expired,
 		turn.ClosedDeleted, turn.DefaultSet, turn.DefaultCleared,

@@ -61,7 +61,7 @@ func (u User) refusalText(a fsm.Answer) string {
 		return u.Lang.Text("That user is in the room, or is already invited.")
 	case fsm.NotInRoom:
 		return u.Lang.Text("You are not in that room any more. /join #ROOM to talk there.")
-	case fsm.NoSuchName:
+	case fsm.NoSuchNick:
 		return u.Lang.Text("No user has that nickname.")
 	case fsm.NotTheirs:
 		return u.Lang.Text("That nickname has another owner now.")

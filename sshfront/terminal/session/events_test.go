@@ -19,7 +19,7 @@ func TestEveryEventKindIsShownOrListedAsHidden(t *testing.T) {
 	notShown := []turn.Kind{
 		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, // events about nodes
 		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // events for operators
-		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.AuditEntryBegun, turn.NameRefused, turn.NamePermitted,
+		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.AuditEntryBegun, turn.NickRefused, turn.NickPermitted,
 		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // not shown, because the response to the command already confirms the change
 		turn.Banned,    // the user's departure is shown instead
 		turn.Unreacted, // not shown; the line that showed the reaction stays on the screen

@@ -19,7 +19,7 @@ import (
 // lookupPreviousLogin returns when and how the user was last connected. key is the normalized form of the requested
 // nickname. The function must be called before the claim, which overwrites this information.
 func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.PreviousLogin {
-	if _, ofTeam := st.TeamName(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
+	if _, ofTeam := st.TeamNick(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
 		return timeline.PreviousLogin{} // the state knows the user only from the team file
 	}
 	p, known := st.Users().Get(who)

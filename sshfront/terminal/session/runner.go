@@ -368,7 +368,7 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 		r.queue.Pop()
 	}
 	u := r.texts()
-	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
+	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchNick)
 	switch {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
 		r.returnRefusedLineToPrompt(p.line, u.Refused(a), false)

@@ -30,7 +30,7 @@ func (t *Timeline) canOfferPush() bool {
 		return false
 	}
 	return fsm.Query(t.host.View, func(st *fsm.State) bool {
-		_, isMember := st.TeamName(t.identity())
+		_, isMember := st.TeamNick(t.identity())
 		return isMember
 	})
 }

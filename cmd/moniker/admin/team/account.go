@@ -110,7 +110,7 @@ func claimsOf(s *fsm.State, a *account) (claims []claim) {
 // nickBasis returns the basis of a user's claim to the owner of their nickname.
 func (a account) nickBasis(s *fsm.State) basis {
 	owner := a.nickOwner(s)
-	switch _, member := s.TeamName(owner); {
+	switch _, member := s.TeamNick(owner); {
 	case a.isInTeam(s):
 		return byTeamNick
 	case a.listsKeyOf(s, owner):
@@ -132,7 +132,7 @@ func (a account) keepsOldKeys(s *fsm.State) bool {
 
 // isRenamed reports whether the file gives the account a nickname other than its current one.
 func (a account) isRenamed(s *fsm.State) bool {
-	if name, ofTeam := s.TeamName(a.identity); ofTeam {
+	if name, ofTeam := s.TeamNick(a.identity); ofTeam {
 		return name.Key != a.name.Key
 	}
 	last, err := nick.Parse(lastNick(s, a.identity))
@@ -197,7 +197,7 @@ func isInAnyRoom(s *fsm.State, identity id.Identity) bool { return len(s.Rooms()
 // describeUser returns a user's nickname for display. It appends the identity if the user no longer owns the
 // nickname.
 func describeUser(s *fsm.State, identity id.Identity) string {
-	if name, ofTeam := s.TeamName(identity); ofTeam {
+	if name, ofTeam := s.TeamNick(identity); ofTeam {
 		return name.Display
 	}
 	last, err := nick.Parse(lastNick(s, identity))

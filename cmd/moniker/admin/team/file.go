@@ -67,7 +67,7 @@ func Outsiders(s *fsm.State) (names []string) {
 	}
 	slices.Sort(users)
 	for _, who := range slices.Compact(users) {
-		if _, member := s.TeamName(who); !member {
+		if _, member := s.TeamNick(who); !member {
 			names = append(names, describeUser(s, who))
 		}
 	}

@@ -207,7 +207,7 @@ func (p *planner) planNickChanges(a account) {
 	}
 	p.joining[a.identity] = a.name
 	change := Change{Kind: Joined, Nick: a.name.Display}
-	if old, renamed := p.state.TeamName(a.identity); renamed {
+	if old, renamed := p.state.TeamNick(a.identity); renamed {
 		change.Kind, change.Note = Renamed, "was "+old.Display
 	}
 	// A new account's first key is listed before the account exists. An interrupted sync then leaves a working key, and

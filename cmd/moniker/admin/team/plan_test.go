@@ -146,7 +146,7 @@ func (c testCluster) sync(line string) Plan {
 	}
 	for letter, who := range c.logins() {
 		names := listedFor[testKey(letter)]
-		name, member := c.State.TeamName(who)
+		name, member := c.State.TeamNick(who)
 		switch {
 		case !member && c.State.IsOperator(who):
 			c.t.Fatalf("%s: the key %c is an operator outside the team", line, letter)
@@ -181,7 +181,7 @@ func (c testCluster) logins() map[rune]id.Identity {
 func (c testCluster) access() string {
 	logins, keys := c.logins(), map[string]string{}
 	for _, letter := range slices.Sorted(maps.Keys(logins)) {
-		name, _ := c.State.TeamName(logins[letter])
+		name, _ := c.State.TeamNick(logins[letter])
 		label := cmp.Or(name.Display, "-")
 		if c.State.IsOperator(logins[letter]) {
 			label += "*"

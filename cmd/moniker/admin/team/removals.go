@@ -52,7 +52,7 @@ func (p *planner) teamName(who id.Identity) (name lease.Nick, member bool) {
 	if name, joins := p.joining[who]; joins {
 		return name, true
 	}
-	return p.state.TeamName(who)
+	return p.state.TeamNick(who)
 }
 
 // staysOperator reports whether a user is an operator after the sync. An operator bypasses the allowlist, so only a
