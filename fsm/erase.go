@@ -268,7 +268,7 @@ func (t *tx) eraseUser(identities []id.Identity, e turn.Event) (at id.Event) {
 		t.learned.Forget(t.Turn, key)
 	}
 	t.keys.Close(t.Turn, who)
-	if !t.bans.Names(who) {
+	if !t.bans.HasIdentity(who) {
 		t.keys.Erase(t.Turn, who)
 	}
 	t.profiles.Unignore(t.Turn, identities)

@@ -198,8 +198,8 @@ func (t *Table) Forget(tn *turn.Turn, guest string) {
 	t.deleteRows(tn, all)
 }
 
-// Names reports whether an identity is banned or muted anywhere. It visits all rows.
-func (t *Table) Names(who id.Identity) bool {
+// HasIdentity reports whether an identity is banned or muted anywhere. It visits all rows.
+func (t *Table) HasIdentity(who id.Identity) bool {
 	return t.rows.Any(func(b Ban) bool { return b.ID.Subject == string(who) })
 }
 
