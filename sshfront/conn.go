@@ -350,7 +350,7 @@ func (c *conn) Stuck() {
 // nickname.
 func (c *conn) nameForLog() string {
 	for _, sess := range c.sessions() {
-		if name := sess.Name(); name != "" {
+		if name := sess.Nick(); name != "" {
 			return name
 		}
 	}

@@ -19,7 +19,7 @@ type Counts struct {
 
 	SessionsBegun int64 // sessions that were granted a nickname
 	SessionsEnded int64 // sessions that had a nickname and ended, for any reason
-	NamesRefused  int64 // nickname claims that were refused
+	NicksRefused  int64 // nickname claims that were refused
 	TurnedAway    int64 // handshakes, sessions and commands of users who are banned, or not on the allowlist
 	CodesWrong    int64 // attempts to add a key with an invalid code
 
@@ -60,7 +60,7 @@ func (s *Server) Counts() Counts {
 		Accepted: c.accepted.Load(), RefusedConnections: c.refused.Load(),
 		HandshakesFailed: c.failed.Load(), HandshakesLate: c.timedOut.Load(), HandshakesEvicted: c.handshakesEvicted.Load(),
 		Proven:        c.authenticated.Load(),
-		SessionsBegun: in.Begun, SessionsEnded: in.Ended, NamesRefused: in.NamesRefused,
+		SessionsBegun: in.Begun, SessionsEnded: in.Ended, NicksRefused: in.NicksRefused,
 		TurnedAway: in.TurnedAway, CodesWrong: in.CodesWrong,
 		LinesSaid: in.LinesSaid, LinesHeldBack: in.LinesHeldBack, Skipped: in.Skipped,
 		Evicted: c.evicted.Load(), EvictedSilent: c.silent.Load(), EvictedStuck: c.stuck.Load(),

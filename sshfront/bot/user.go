@@ -21,7 +21,7 @@ const doCommand = "command"
 
 func (j *requestJob) changeName() (requestPlan, error) {
 	n, err := j.actor().ParseNickToClaim(j.Nick)
-	if err != nil || n.Display == j.user.Name().Display {
+	if err != nil || n.Display == j.user.Nick().Display {
 		return requestPlan{}, err
 	}
 	return requestPlan{claimNick: &n}, j.actor().ConfirmNickIsNotKeyCode(n)

@@ -135,7 +135,7 @@ func (c command) rooms() int {
 	actor := c.Client.Actor()
 	all := actor.Rooms()
 	if asJSON {
-		actor.Nick = c.Client.DefaultName()
+		actor.Nick = c.Client.DefaultNick()
 		counts := actor.CountUnread(nil, nil)
 		return c.printJSONLines(len(all), func(i int) any {
 			r := all[i].Room

@@ -208,7 +208,7 @@ func (r *readCommand) follow(args []string) error {
 		if _, err := r.showHealth(); err != nil {
 			return err
 		}
-		if s.Named() { // the login has passed through the leader's log
+		if s.HasNick() { // the login has passed through the leader's log
 			r.limitAfter(fsm.Query(r.c.Host.View, r.c.Host.PositionOf).Event)
 		}
 		follower := reader.Follow(r.selection(), r.last)

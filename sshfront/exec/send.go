@@ -168,7 +168,7 @@ func (c command) readInputChunks() <-chan []byte {
 func (s *sendCommand) resolveAndJoinPlace() error {
 	c := s.session.c
 	sender := c.Client.Actor()
-	sender.Nick = c.Client.DefaultName() // a refusal names the nickname to register
+	sender.Nick = c.Client.DefaultNick() // a refusal names the nickname to register
 	there, err := sender.ResolveDestination(s.place)
 	s.sender.ToNick = there.PartnerNick
 	s.place, err = placeOrJoinHint(there, err)
@@ -297,7 +297,7 @@ func (s *sendCommand) sendMessage(text string) error {
 	if !found { // the room's retention has already dropped the message
 		posted.ID = at
 		posted.From = c.Client.Identity()
-		posted.Nick = s.sender.Name()
+		posted.Nick = s.sender.Nick()
 		posted.Text = text
 		c.Host.View(func(st *fsm.State) { posted.Wall = st.Clock() })
 	}

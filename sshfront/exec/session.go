@@ -48,7 +48,7 @@ func (s *session) maintain() (err error) {
 	}
 	s.suspended, s.changed = s.c.Suspension()
 	s.due, err = s.Keep(s.c.ctx, s.suspended)
-	s.c.state.hasSession.Store(s.Named())
+	s.c.state.hasSession.Store(s.HasNick())
 	return err
 }
 
@@ -62,7 +62,7 @@ func (s *session) ensureLoggedIn() error {
 				return err
 			}
 		}
-		if err := s.maintain(); err != nil || s.Named() {
+		if err := s.maintain(); err != nil || s.HasNick() {
 			return err
 		}
 		if s.suspended {

@@ -95,15 +95,15 @@ func (a *Attachment) Client() *Client { return a.client }
 // Seat returns the current seat. Any goroutine may call it.
 func (a *Attachment) Seat() Seat { return *a.seat.Load() }
 
-// Name returns the session's nickname as shown to its user. It is zero if the session has no nickname.
-func (a *Attachment) Name() lease.Nick { return a.name }
+// Nick returns the session's nickname as shown to its user. It is zero if the session has no nickname.
+func (a *Attachment) Nick() lease.Nick { return a.name }
 
-// Named reports whether the session has a nickname.
-func (a *Attachment) Named() bool { return a.name.Key != "" }
+// HasNick reports whether the session has a nickname.
+func (a *Attachment) HasNick() bool { return a.name.Key != "" }
 
-// SetName records the session's nickname, in the spelling that other users see. A user who logs in as ALICE is still
+// SetNick records the session's nickname, in the spelling that other users see. A user who logs in as ALICE is still
 // alice, because only /nick changes the spelling.
-func (a *Attachment) SetName(n lease.Nick) {
+func (a *Attachment) SetNick(n lease.Nick) {
 	a.client.host.View(func(st *fsm.State) {
 		if is := st.Lease().Nick(n.Key); is.Owner == a.client.who {
 			n = is.Nick
@@ -127,22 +127,22 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 	case answer.Code != fsm.OK:
 		counts.namesRefused.Add(1)
 		a.Log("name refused", "wanted", n.Display, "because", answer.Code)
-	case a.Named():
+	case a.HasNick():
 		a.Log("changed name", "to", n.Display)
-		a.SetName(n)
+		a.SetNick(n)
 	default:
 		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // pace the logins, because one log entry can grant many at once
-		a.SetName(n)
+		a.SetNick(n)
 		counts.begun.Add(1)
 		a.Log("joined")
 	}
 }
 
-// DropName clears the attachment's nickname and logs the logout with the given reason. It does not release the
+// DropNick clears the attachment's nickname and logs the logout with the given reason. It does not release the
 // nickname in the cluster. If the state records why the session ended, for example a ban, the recorded reason is
 // logged instead of the given reason.
-func (a *Attachment) DropName(reason string) {
-	if a.Named() {
+func (a *Attachment) DropNick(reason string) {
+	if a.HasNick() {
 		if end := a.EndReason(); end != nil {
 			reason = end.logReason
 		}
@@ -157,7 +157,7 @@ func (a *Attachment) DropName(reason string) {
 func (a *Attachment) Close(how fsm.EndReason, reason string, timeout time.Duration) error {
 	a.StopListening()
 	a.auditor.stop()
-	a.DropName(reason)
+	a.DropNick(reason)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := a.Seat().Leave(ctx, how)
@@ -172,7 +172,7 @@ func (a *Attachment) StopListening() { a.client.host.fanout.unsubscribe(&a.subsc
 func (a *Attachment) RefreshAccess() {
 	c, session := a.client, a.Seat().Holds().Session
 	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
-	a.Access.lapsed = !a.Access.Live && a.Named() && a.EndReason() == nil
+	a.Access.lapsed = !a.Access.Live && a.HasNick() && a.EndReason() == nil
 	a.updateSubscriptions()
 }
 
@@ -283,7 +283,7 @@ const (
 	KeyRemoved                   // the key was removed
 	KeyMoved                     // the key belongs to another user
 	Ended                        // an operator ended the session, or the user has too many sessions
-	NameRefused                  // the nickname claim was refused, see End.Code
+	NickRefused                  // the nickname claim was refused, see End.Code
 	Unreachable                  // a new connection may succeed, for example because this node gets no answer from the others
 	Erased                       // the user was erased
 )

@@ -283,10 +283,10 @@ func (c *Client) Log(what, reason string) {
 	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
 }
 
-// LoginName returns the nickname to claim when the client logs in with the requested name. A team member who does not
+// LoginNick returns the nickname to claim when the client logs in with the requested name. A team member who does not
 // own the requested nickname gets their team nickname instead. The requested name is often unintended, because SSH
 // clients send the local user name by default.
-func (c *Client) LoginName(requested string) string {
+func (c *Client) LoginNick(requested string) string {
 	c.host.View(func(st *fsm.State) {
 		team, ofTeam := st.TeamNick(c.who)
 		if !ofTeam {
@@ -299,12 +299,12 @@ func (c *Client) LoginName(requested string) string {
 	return requested
 }
 
-// DefaultName returns the nickname for a session that does not request one. Among the nicknames that the user owns,
+// DefaultNick returns the nickname for a session that does not request one. Among the nicknames that the user owns,
 // it prefers the SSH user name, then the team nickname, then a nickname with a live session, then any other. A user
 // who owns no nickname gets the SSH user name, or their previous nickname if the SSH user name is invalid or belongs
 // to another user.
-func (c *Client) DefaultName() (name lease.Nick) {
-	user := c.LoginName(c.user)
+func (c *Client) DefaultNick() (name lease.Nick) {
+	user := c.LoginNick(c.user)
 	c.host.View(func(st *fsm.State) {
 		requested, _ := chat.ParseNickToClaim(st, c.who, user)
 		for _, key := range st.Lease().Owned(c.who) {

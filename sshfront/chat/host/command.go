@@ -55,13 +55,13 @@ func (s *CommandSession) resetSession(reason string) {
 
 // Open logs the client in, unless it already has a session. Any error is an *End or wraps ErrUnsent.
 func (s *CommandSession) Open(ctx context.Context) error {
-	if s.Named() {
+	if s.HasNick() {
 		return nil
 	}
 	if text := s.client.host.CutOffIn(s.client.Lang()); text != "" {
 		return lang.New("%s: %s", text, ErrUnsent)
 	}
-	answer, err := s.Login(ctx, s.client.DefaultName())
+	answer, err := s.Login(ctx, s.client.DefaultNick())
 	if s.passive && (answer.Code == fsm.Taken || answer.Code == fsm.Unwanted || answer.Code == fsm.BadName) {
 		_, err = s.Login(ctx, s.client.fallbackNick())
 	}
@@ -103,12 +103,12 @@ func (c *Client) fallbackNick() lease.Nick {
 // An error means that the command must exit.
 func (s *CommandSession) Keep(ctx context.Context, suspended bool) (retryAt time.Time, err error) {
 	health := s.client.host.Health()
-	if !s.Named() && !suspended && health.State == Serving {
+	if !s.HasNick() && !suspended && health.State == Serving {
 		if err := s.Open(ctx); err != nil && !errors.Is(err, ErrUnsent) {
 			return retryAt, err
 		}
 	}
-	if s.Named() {
+	if s.HasNick() {
 		switch err := s.Check(); {
 		case errors.Is(err, ErrUnsent):
 			s.resetSession("the node is cut off")

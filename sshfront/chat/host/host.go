@@ -137,7 +137,7 @@ func (h *Host) View(f func(*fsm.State)) { h.Cluster.View(f) }
 // Counts holds monotonically increasing counters of session activity.
 type Counts struct {
 	Begun, Ended  int64 // logins and logouts, across all interfaces
-	NamesRefused  int64
+	NicksRefused  int64
 	TurnedAway    int64 // sessions and commands rejected by a ban or the allowlist
 	CodesWrong    int64 // attempts to use an invalid /key add code
 	LinesSaid     int64 // messages that were committed
@@ -154,7 +154,7 @@ type counters struct {
 func (h *Host) Counts() Counts {
 	c := &h.counts
 	return Counts{
-		Begun: c.begun.Load(), Ended: c.ended.Load(), NamesRefused: c.namesRefused.Load(), TurnedAway: c.rejected.Load(),
+		Begun: c.begun.Load(), Ended: c.ended.Load(), NicksRefused: c.namesRefused.Load(), TurnedAway: c.rejected.Load(),
 		CodesWrong: c.codesWrong.Load(), LinesSaid: c.linesPosted.Load(), LinesHeldBack: c.throttled.Load(), Skipped: c.skipped.Load(),
 	}
 }

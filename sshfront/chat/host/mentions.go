@@ -13,7 +13,7 @@ import (
 // mentionRule builds the user's mention rule from the current state. The rule is not cached, because a command can
 // run for days while its user changes their nickname at a terminal.
 func (c *Client) mentionRule() mention.Rule {
-	name := c.DefaultName().Display
+	name := c.DefaultNick().Display
 	r := fsm.Query(c.host.View, func(st *fsm.State) mention.Rule { return mention.NewRule(c.host.View, st, c.who, name) })
 	if !c.kind.CanConfirm() {
 		r.IgnoreOwnMessages()

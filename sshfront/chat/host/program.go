@@ -49,7 +49,7 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 }
 
 func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
-	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
+	return &End{Cause: NickRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
 }
 
 // Check returns an *End if the session of an exec command or bot has ended permanently. It also updates the
@@ -58,7 +58,7 @@ func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
 func (a *Attachment) Check() error {
 	h, holds := a.client.host, a.Seat().Holds()
 	if holds.Attached && holds.Nick.Key != a.name.Key {
-		a.SetName(holds.Nick)
+		a.SetNick(holds.Nick)
 	}
 	if !a.Access.Live || !holds.Attached || a.Access.cursor != h.Cluster.Feed().Head() {
 		a.RefreshAccess()

@@ -65,8 +65,8 @@ func (s *Sender) Behind() error {
 	return nil
 }
 
-// Name returns the nickname that the messages are sent under.
-func (s *Sender) Name() string { return s.user.name.Display }
+// Nick returns the nickname that the messages are sent under.
+func (s *Sender) Nick() string { return s.user.name.Display }
 
 // Wait returns how long the rate limit delays the next message. It does not block.
 func (s *Sender) Wait() time.Duration {

@@ -119,7 +119,7 @@ func (b *base) finishRequest() {
 // mustHoldInput reports whether entered lines have to stay in the queue. That is the case if the node is cut off, the
 // session is detached, or the session was reattached and the user has not been notified yet.
 func (b *base) mustHoldInput() bool {
-	if b.outage.Level > 0 || !b.user.Named() {
+	if b.outage.Level > 0 || !b.user.HasNick() {
 		return b.outage.Level > 0
 	}
 	h := b.user.Seat().Holds()
@@ -143,7 +143,7 @@ func (b *base) returnQueuedLinesToPrompt() {
 
 // clearNick records that the session no longer holds a nickname. No events are shown until it claims one again.
 func (b *base) clearNick(cause string) {
-	b.user.DropName(cause)
+	b.user.DropNick(cause)
 	b.timeline.Stop()
 }
 
@@ -154,7 +154,7 @@ func (b *base) denyAccess(explanation string) {
 		return
 	}
 	b.user.TurnAway()
-	if b.user.Named() {
+	if b.user.HasNick() {
 		b.screen.ShowSystem(explanation, true)
 	} else {
 		b.screen.ShowRefusal(explanation)
@@ -182,7 +182,7 @@ func (b *base) reportLoginUnanswered(sent bool) endReason {
 
 // otherNodesHint returns instructions for connecting through the other nodes, prefixed with introduction.
 func (b *base) otherNodesHint(introduction string) string {
-	return b.host.OtherNodes(introduction, cmp.Or(b.user.Name().Display, b.client.User()), b.client.User())
+	return b.host.OtherNodes(introduction, cmp.Or(b.user.Nick().Display, b.client.User()), b.client.User())
 }
 
 // texts returns a message formatter for the user's language and time zone.
@@ -246,9 +246,9 @@ func (b *base) prompt() string {
 	case p != attached:
 		return ""
 	case b.screen.IsDumb():
-		return formatPrompt(b.timeline.Title(), b.user.Name().Display, math.MaxInt)
+		return formatPrompt(b.timeline.Title(), b.user.Nick().Display, math.MaxInt)
 	}
-	return formatPrompt(b.timeline.Title(), b.user.Name().Display, b.screen.Columns())
+	return formatPrompt(b.timeline.Title(), b.user.Nick().Display, b.screen.Columns())
 }
 
 // echoCommand prints an entered command, which would otherwise not appear in the scrollback.

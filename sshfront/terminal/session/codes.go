@@ -121,7 +121,7 @@ func (c pairingCodeRedeemer) refuseAndReprompt(explanation string) {
 
 // repromptForNick shows the nickname prompt again if the user has no nickname.
 func (c pairingCodeRedeemer) repromptForNick() {
-	if !c.user.Named() {
+	if !c.user.HasNick() {
 		c.login.promptForNick(lease.Nick{})
 	}
 }

@@ -94,7 +94,7 @@ func (d *draftManager) unsentLines() (lines []string) {
 
 // saveToCluster stores drafts in the cluster. It must be called before the session leaves its seat.
 func (d *draftManager) saveToCluster(all []queue.Draft) {
-	if !d.user.Named() || !d.kind.IsTerminal() || d.client.Identity().Guest() {
+	if !d.user.HasNick() || !d.kind.IsTerminal() || d.client.Identity().Guest() {
 		return
 	}
 	for _, p := range all {

@@ -20,7 +20,7 @@ func (n outageNotifier) check(now time.Time) {
 	}
 	current, stalled := n.host.Health(), n.outage.Disk
 	switch worse, over, lasted := n.outage.Follow(current, now); {
-	case n.outage.Level > 0 && !n.user.Named():
+	case n.outage.Level > 0 && !n.user.HasNick():
 		n.outage.Level = 0 // Before login there is no status row that could show the outage.
 		n.lifecycle.finish(n.reportLoginUnanswered(n.queue.Busy()))
 	case worse:

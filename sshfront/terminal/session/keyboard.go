@@ -198,7 +198,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 			k.lifecycle.finish(endNoNick)
 		}
 	case line.Recall:
-		if k.user.Named() {
+		if k.user.HasNick() {
 			k.queue.EditNewest()
 		}
 	case line.Go:
@@ -392,7 +392,7 @@ func (k *keyboard) tryEnqueueSplitParts(original queue.Line) bool {
 // yet. If it returns true, the command has been charged to the rate limit. A command that switches places never
 // bypasses the queue, because its position in the queue separates the old place's lines from the new place's lines.
 func (k *keyboard) canBypassQueue(l slash.Line) bool {
-	return k.user.Named() && k.mustHoldInput() && !l.Says() && !l.Moves() && !k.runner.throttleLine(l)
+	return k.user.HasNick() && k.mustHoldInput() && !l.Says() && !l.Moves() && !k.runner.throttleLine(l)
 }
 
 // explainTooLong returns an explanation if a line exceeds the length limit, and "" otherwise. A slash command gets a
@@ -442,7 +442,7 @@ const maxUsersForFreeCompletion = 500
 // completeWord offers completions for the word before the cursor. On a server with many users, completion is rate
 // limited as a read. Over the limit it is skipped rather than delayed, because the following keystrokes cannot wait.
 func (k *keyboard) completeWord(a line.Action) {
-	if !k.user.Named() {
+	if !k.user.HasNick() {
 		return
 	}
 	costly := fsm.Query(k.host.View, func(st *fsm.State) bool { return st.Users().Len() > maxUsersForFreeCompletion })

@@ -118,7 +118,7 @@ func (l *loginFlow) claimTypedNick(typed string) {
 // in the meantime, it claims the new one.
 func (l *loginFlow) reclaimNick() {
 	oldNick := l.absence.name
-	if name := l.client.LoginName(oldNick.Display); name != oldNick.Display {
+	if name := l.client.LoginNick(oldNick.Display); name != oldNick.Display {
 		l.claimTypedNick(name)
 		return
 	}
@@ -138,7 +138,7 @@ func (l *loginFlow) startClaim(line slash.Line, n lease.Nick) {
 			return
 		}
 	}
-	if !l.user.Named() {
+	if !l.user.HasNick() {
 		l.host.View(func(st *fsm.State) {
 			l.previousLogin = lookupPreviousLogin(st, l.client.Identity(), n.Key)
 			l.placeAmbiguous = l.kind.IsTerminal() && isLoginPlaceAmbiguous(st, l.client.Identity(), n.Key)
@@ -181,7 +181,7 @@ func (l *loginFlow) handleClaimResult(n lease.Nick, a fsm.Answer, err error) {
 		l.handleClaimError(n, err)
 		return
 	}
-	first := !l.user.Named()
+	first := !l.user.HasNick()
 	l.user.RecordClaim(n, a)
 	switch {
 	case a.Code != fsm.OK:
@@ -244,7 +244,7 @@ func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
 		l.switchIdentity()
 	case c == fsm.KeyDenied:
 		l.promptForCode()
-	case l.user.Named():
+	case l.user.HasNick():
 		l.screen.ShowRefusal(explanation)
 	case c == fsm.Banned, c == fsm.NotAllowed, c == fsm.Unregistered, c == fsm.NoGuests, (c == fsm.Full || c == fsm.TooMany) && !owns:
 		l.denyAccess(explanation) // The cluster would refuse any other nickname too.
@@ -319,7 +319,7 @@ func (l *loginFlow) startPrompt(p phase) {
 // handleNickLost returns the session to the connecting phase and moves entered lines into the prompt history. It does
 // nothing if the session had no nickname.
 func (l *loginFlow) handleNickLost(cause string) {
-	if l.user.Named() {
+	if l.user.HasNick() {
 		l.queue.HoldWaiting()
 		l.queue.Abandon()
 		l.clearNick(cause)
@@ -337,7 +337,7 @@ func (l *loginFlow) switchIdentity() {
 	if l.client.Identity() == was && l.lifecycle.lastActivePhase() != needsCode {
 		return
 	}
-	if !l.user.Named() {
+	if !l.user.HasNick() {
 		l.returnQueuedLinesToPrompt() // Lines typed before the user had a nickname are not sent automatically.
 	}
 	l.handleNickLost("the key belongs to another user")
@@ -347,7 +347,7 @@ func (l *loginFlow) switchIdentity() {
 	l.timeline.ResetReadPositions()
 	l.user.Reopen()
 	l.timeline.LoadPrefs()
-	name := l.client.DefaultName()
+	name := l.client.DefaultNick()
 	l.screen.ShowResponse(l.screen.Text("This key now logs in as %s. /key lists your keys.", name.Display))
 	l.claimNick(name)
 }

@@ -190,7 +190,7 @@ func (e *testEnv) checkInvariants() {
 			}
 		}
 		t.checkedBytes = len(out)
-		if i < 2 && !t.hasEnded() && t.session.base.user.Named() {
+		if i < 2 && !t.hasEnded() && t.session.base.user.HasNick() {
 			place := t.session.base.timeline.Place
 			if t.inConversation && place != aliceBobConversation {
 				e.recordViolation("terminal %d was put out of a conversation, into %s", i, place)
@@ -308,7 +308,7 @@ func (e *testEnv) typeDuringConflictingLogin() {
 	case t.hasEnded():
 	case t.session.base.lifecycle.isAtLoginPrompt():
 		t.typeInput("\r")
-	case !t.session.base.user.Named():
+	case !t.session.base.user.HasNick():
 		t.typeInput(e.nextWord("t") + "\r")
 	}
 }
@@ -330,7 +330,7 @@ func (e *testEnv) performTerminalAction(t *testUser, what, place string) {
 		}
 		return
 	}
-	if !s.base.user.Named() {
+	if !s.base.user.HasNick() {
 		return
 	}
 	if s.base.queue.Idle() {

@@ -95,10 +95,10 @@ func TestNicknameGeneratedForReadOnlyCommandIsNotUsedForPosting(t *testing.T) {
 		}
 		reader := as("bob").NewCommandSession(true)
 		defer reader.End()
-		if err := reader.Open(t.Context()); err != nil || !strings.HasPrefix(reader.Name().Display, "reader-") {
-			t.Fatalf("the reader is %q: %v", reader.Name().Display, err)
+		if err := reader.Open(t.Context()); err != nil || !strings.HasPrefix(reader.Nick().Display, "reader-") {
+			t.Fatalf("the reader is %q: %v", reader.Nick().Display, err)
 		}
-		if name := as("deploy").DefaultName().Display; name != "deploy" {
+		if name := as("deploy").DefaultNick().Display; name != "deploy" {
 			t.Errorf("messages are sent as %s", name)
 		}
 	})

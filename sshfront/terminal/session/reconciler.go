@@ -34,12 +34,12 @@ func (r reconciler) reconcileSeat() {
 	}
 	switch {
 	case r.queue.Busy():
-	case h.Attached && h.Nick.Key != r.user.Name().Key: // A /nick was granted late, or an operator renamed the user.
-		r.user.SetName(h.Nick)
+	case h.Attached && h.Nick.Key != r.user.Nick().Key: // A /nick was granted late, or an operator renamed the user.
+		r.user.SetNick(h.Nick)
 	case h.Attached || h.Refused == nil:
 	case h.Refused.Code == fsm.NoSession && r.refreshAndEndIfRemoved():
 	default:
-		oldNick := r.user.Name()
+		oldNick := r.user.Nick()
 		r.login.handleNickLost("the name was refused when the node came back")
 		r.login.handleClaimRefusal(oldNick, *h.Refused)
 	}
@@ -70,7 +70,7 @@ func (r reconciler) verifyCurrentPlace() bool {
 // a known reason. It reports whether the session had been removed for such a reason.
 func (r reconciler) refreshAndEndIfRemoved() bool {
 	r.timeline.RefreshAccess()
-	return !r.user.Access.Live && r.user.Named() && r.endIfRemoved()
+	return !r.user.Access.Live && r.user.HasNick() && r.endIfRemoved()
 }
 
 // endIfRemoved handles a session that is missing from the state. If the state records a reason, it ends the session

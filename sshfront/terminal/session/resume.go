@@ -156,10 +156,10 @@ func (r *resumeState) encodeFrames(drawn []byte) []byte {
 // snapshot returns the state that another node needs to resume the session.
 func (r *resumeState) snapshot() resume.State {
 	t, ed := r.timeline, r.screen.Editor
-	if r.user.Named() && !slices.Contains(t.OwnSessions, r.id) {
+	if r.user.HasNick() && !slices.Contains(t.OwnSessions, r.id) {
 		t.OwnSessions = append(slices.Clip(t.OwnSessions[max(0, len(t.OwnSessions)-maxOwnSessions+1):]), r.id)
 	}
-	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.OwnSessions, Identity: r.client.Identity()}
+	who := resume.Who{Name: r.user.Nick().Display, Stream: r.keyboard.stream, Sessions: t.OwnSessions, Identity: r.client.Identity()}
 	if r.lifecycle.isClientAway() {
 		who.Name = r.login.absence.name.Display
 	}

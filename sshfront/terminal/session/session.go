@@ -137,8 +137,8 @@ func (s *Session) StandStillSince(heard time.Time) {
 // GoOn notifies the session that the client is responding again. It does not block.
 func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = false }) }
 
-// Name returns the session's nickname, or "" if it has none.
-func (s *Session) Name() string { return s.base.user.Seat().Holds().Nick.Display }
+// Nick returns the session's nickname, or "" if it has none.
+func (s *Session) Nick() string { return s.base.user.Seat().Holds().Nick.Display }
 
 // Unconfirmed reports whether messages have been sent to the client since the last call to the Written method.
 func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWrittenReadMarks() }
@@ -182,7 +182,7 @@ func (s *Session) startLogin() {
 	case isCode:
 		s.codes.redeemAtLogin(code)
 	default:
-		s.login.claimTypedNick(s.base.client.LoginName(s.base.client.User()))
+		s.login.claimTypedNick(s.base.client.LoginNick(s.base.client.User()))
 	}
 }
 

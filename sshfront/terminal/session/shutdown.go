@@ -42,7 +42,7 @@ func (s shutdown) run() int {
 	if s.kind == clientkind.Resumable && s.reason.isNodeFailure() {
 		return s.endForFailover()
 	}
-	if s.reason == endInputClosed && !s.user.Named() && !(s.lifecycle.isClientAway() && s.queue.Idle()) {
+	if s.reason == endInputClosed && !s.user.HasNick() && !(s.lifecycle.isClientAway() && s.queue.Idle()) {
 		s.reason = endNoNick
 		if !s.lifecycle.isAtLoginPrompt() { // the login was not answered in time
 			s.reason = s.reportLoginUnanswered(s.queue.Busy())
@@ -51,7 +51,7 @@ func (s shutdown) run() int {
 	if s.reason != endLinkLost {
 		s.timeline.CatchUp()
 	}
-	if s.reason == endServerStopping && s.user.Named() {
+	if s.reason == endServerStopping && s.user.HasNick() {
 		s.screen.ShowSystem(s.screen.Text("%s is stopping. %s", s.host.NodeName, s.texts().NameKept())+s.otherNodesHint(s.screen.Text(" Through another node:")), true)
 	}
 	unsent := s.queue.Drafts()
@@ -95,7 +95,7 @@ func (s *shutdown) showDrafts() {
 // showUnsent shows what was typed and will never be sent.
 func (s *shutdown) showUnsent() {
 	q := s.queue
-	named := s.user.Named()
+	named := s.user.HasNick()
 	stopped := s.reason == endServerStopping && s.kind == clientkind.Pipe
 	if s.reason == endLinkLost || (!named && !s.lifecycle.isClientAway() && len(q.Returned()) == 0 && !stopped) {
 		return
@@ -137,7 +137,7 @@ func (s *shutdown) showUnsent() {
 // to a ping proves that messages were delivered. Input from the client is no proof, because it may have been sent
 // long ago. EOF is no proof either, because a broken connection also causes EOF.
 func (s *shutdown) reportFinalReadPositions() {
-	if !s.reason.isUserInitiated() && (s.reason != endServerStopping || !s.user.Named()) {
+	if !s.reason.isUserInitiated() && (s.reason != endServerStopping || !s.user.HasNick()) {
 		return
 	}
 	s.screen.Out.WaitDrained(drainTimeout)

@@ -383,7 +383,7 @@ func TestLineTypedBeforeUnexpectedQuestionIsNoNickname(t *testing.T) {
 		time.Sleep(typingPause)
 		carol.typeAndWait("secret\r", settleTime)
 		carol.typeAndWait("caroline\r", settleTime)
-		if name := carol.session.Name(); name != "caroline" {
+		if name := carol.session.Nick(); name != "caroline" {
 			t.Errorf("the nickname is %q", name)
 		}
 	})

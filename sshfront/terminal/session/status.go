@@ -114,7 +114,7 @@ func (s *statusArea) updatePrompt() {
 		return
 	}
 	t := s.timeline
-	now := promptParts{s.lifecycle.phase, s.user.Name().Display, t.Place, t.With, s.suggestedNick, s.screen.Columns(), s.screen.Prefs.Lang, screen.Look{}}
+	now := promptParts{s.lifecycle.phase, s.user.Nick().Display, t.Place, t.With, s.suggestedNick, s.screen.Columns(), s.screen.Prefs.Lang, screen.Look{}}
 	if s.lifecycle.phase == attached && t.IsPrivate() {
 		now.look = s.screen.PromptLook()
 	}
@@ -158,11 +158,11 @@ func (s *statusArea) unsentRows() (rows, items []string) {
 		row(s.screen.Text("sending"), q.InFlightMessage())
 	}
 	switch waiting := q.Waiting(); {
-	case s.lifecycle.phase == reattaching, s.user.Named() && s.mustHoldInput():
+	case s.lifecycle.phase == reattaching, s.user.HasNick() && s.mustHoldInput():
 		for _, l := range waiting {
 			unsent = append(unsent, l.Typed)
 		}
-	case !s.user.Named() || len(waiting) == 0:
+	case !s.user.HasNick() || len(waiting) == 0:
 	case q.IsRequestSlow() || paused:
 		for _, l := range waiting {
 			row(s.screen.Text("waiting"), l.Typed)

@@ -40,7 +40,7 @@ func (s *suspender) syncPhase() {
 }
 
 func (s *suspender) suspend() {
-	s.login.absence = reattachState{name: s.user.Name(), since: s.lastHeard}
+	s.login.absence = reattachState{name: s.user.Nick(), since: s.lastHeard}
 	s.drafts.snapshotUnsent()
 	s.drafts.saveToCluster(s.queue.Drafts()) // Save the drafts, because the user may log in elsewhere or the connection may never recover.
 	if s.kind != clientkind.Pipe {

@@ -131,8 +131,8 @@ func TestNicknameChangeInFlightSurvivesSuspension(t *testing.T) {
 				time.Sleep(r.host.Limits.Glance)
 				alice.typeInput("hello\r")
 				got, shown := r.postedTexts("#ops"), alice.out.String()
-				if got != "hello" || alice.session.Name() != "alicia" || strings.Count(shown, "Welcome") != 1 {
-					t.Errorf("%q said %q after\n%s", alice.session.Name(), got, shown)
+				if got != "hello" || alice.session.Nick() != "alicia" || strings.Count(shown, "Welcome") != 1 {
+					t.Errorf("%q said %q after\n%s", alice.session.Nick(), got, shown)
 				}
 			})
 		})

@@ -77,7 +77,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 	t.host.View(func(st *fsm.State) {
 		a.at = t.host.PositionOf(st)
 		a.singleNode = len(slices.DeleteFunc(st.Members().Members(), func(m member.Member) bool { return m.Role == member.Removed })) == 1
-		if st.Lease().Row(t.user.Name().Key).Registered {
+		if st.Lease().Row(t.user.Nick().Key).Registered {
 			a.registrationTTL = st.Settings().Span(setting.RegistrationTTL)
 		}
 		a.motd = st.Settings().Motd()
@@ -92,7 +92,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			t.bannedRooms[n.Place] = n.Banned // Remember the ban, so that the user is notified when it is lifted.
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
-		for _, sid := range texts.TerminalSessions(st, st.Lease().Nick(t.user.Name().Key).Live) {
+		for _, sid := range texts.TerminalSessions(st, st.Lease().Nick(t.user.Nick().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
 				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), row.Wall, slash.Silence(st, sid)})
 			}
@@ -206,7 +206,7 @@ func (t *Timeline) ShowWelcome(before PreviousLogin) {
 
 func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	s := t.screen
-	name := t.user.Name().Display
+	name := t.user.Nick().Display
 	here := t.placeHeading(a)
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:

@@ -113,8 +113,8 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		case !mine || (e.Session != session && t.With == ""):
 			t.screen.ShowSystemAt(e.Wall, t.renameNotice(e), false)
 		}
-		if e.Key == t.user.Name().Key && e.Session != session {
-			t.user.SetName(t.user.Name()) // The spelling of the nickname may have changed.
+		if e.Key == t.user.Nick().Key && e.Session != session {
+			t.user.SetNick(t.user.Nick()) // The spelling of the nickname may have changed.
 		}
 	case turn.Attached:
 		switch {

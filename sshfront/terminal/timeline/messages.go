@@ -147,7 +147,7 @@ func (t *Timeline) fillMessage(m *screen.Message, p *displayMessage) {
 	m.At = p.Wall
 	m.Bold = p.bold
 	m.ID, m.Fold = p.ID, p.fold || p.listed
-	m.Reader = t.user.Name().Display
+	m.Reader = t.user.Nick().Display
 	m.Own = own
 	m.Mentioned = t.mentionsUser(p)
 	if len(p.Reactions) > 0 {

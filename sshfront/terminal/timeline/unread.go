@@ -350,7 +350,7 @@ func (t *Timeline) initUnreadCounts(all []mention.Place, hits []mention.Hit, upT
 
 // mentionRule returns a copy of the rule that decides which messages are addressed to the user.
 func (t *Timeline) mentionRule() mention.Rule {
-	if name := t.user.Name().Display; name != t.cachedRuleNick {
+	if name := t.user.Nick().Display; name != t.cachedRuleNick {
 		t.host.View(func(st *fsm.State) {
 			t.cachedRule, t.cachedRuleNick = mention.NewRule(t.host.View, st, t.identity(), name), name
 		})

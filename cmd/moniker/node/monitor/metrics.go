@@ -133,7 +133,7 @@ func SSHMetrics(c sshfront.Counts) []Metric {
 		counter("moniker_ssh_proven_total", "SSH connections that authenticated", c.Proven),
 		counter("moniker_sessions_begun_total", "sessions that got a nickname", c.SessionsBegun),
 		counter("moniker_sessions_ended_total", "sessions with a nickname that ended", c.SessionsEnded),
-		counter("moniker_names_refused_total", "refused requests for a nickname", c.NamesRefused),
+		counter("moniker_names_refused_total", "refused requests for a nickname", c.NicksRefused),
 		counter("moniker_turned_away_total", "handshakes, sessions and commands refused because of a ban or the allowlist", c.TurnedAway),
 		counter("moniker_codes_wrong_total", "wrong codes for adding a key; many suggest guessing", c.CodesWrong),
 		counter("moniker_lines_said_total", "committed messages of this node's users", c.LinesSaid),
