@@ -121,8 +121,8 @@ func (j *requestJob) listConversations() (requestPlan, error) {
 }
 
 // listNames responds with one page of the given nicknames. roomName is the room being listed, or "".
-func (j *requestJob) listNames(names []lookup.Name, roomName string) (s requestPlan) {
-	names, s.results.Next = paginate(names, j.Page, func(n lookup.Name) string { return n.Key })
+func (j *requestJob) listNames(names []lookup.Nick, roomName string) (s requestPlan) {
+	names, s.results.Next = paginate(names, j.Page, func(n lookup.Nick) string { return n.Key })
 	for _, u := range j.actor().WithPlace(roomName).Users(names) {
 		s.results.Users = append(s.results.Users, u)
 	}
@@ -149,7 +149,7 @@ func (j *requestJob) listMembers() (requestPlan, error) {
 func readerPageKey(r record.Reader) string { return string(unicode.MaxRune) + string(r.Owner) }
 
 func (j *requestJob) listOnlineUsers() (requestPlan, error) {
-	return j.listNames(lookup.OnlineNames(j.host.View, nil), ""), nil
+	return j.listNames(lookup.OnlineNicks(j.host.View, nil), ""), nil
 }
 
 // selfWhois is the whois response for one of the reader's own nicknames.

@@ -47,8 +47,8 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 	return change, nil
 }
 
-// HasTeamName reports whether the actor's session is using their team nickname.
-func (a Actor) HasTeamName() bool {
+// HasTeamNick reports whether the actor's session is using their team nickname.
+func (a Actor) HasTeamNick() bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Row(a.Nick.Key).Team })
 }
 
@@ -99,7 +99,7 @@ func (a Actor) Ignore(name string) (Change, error) {
 
 // Unignore removes a user from the actor's ignore list.
 func (a Actor) Unignore(who User) (Change, error) {
-	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.fixedNoteFunc("You no longer ignore %s.", who.Name)}, nil
+	return Change{Command: fsm.SetIgnored{Who: who.ID}.By, Note: a.fixedNoteFunc("You no longer ignore %s.", who.Nick)}, nil
 }
 
 // EraseAccount erases the actor's account. The code argument must match the confirmation code that EraseAccountPrompt

@@ -99,10 +99,10 @@ func (a Actor) ReplyRecipient() (to lease.Status, err error) {
 	if last.ID == "" {
 		return to, newRefusal(fsm.NotThere, "The last direct message to you is gone. To write to a user: /msg NAME TEXT")
 	}
-	a.View(func(st *fsm.State) { to, found = ReachableNick(st, last.ID, last.Name) })
+	a.View(func(st *fsm.State) { to, found = ReachableNick(st, last.ID, last.Nick) })
 	if !found {
 		return to, a.departedUserError(last, lang.New("You cannot reply to %s, who no longer has a nickname. To write to another "+
-			"user: /msg NAME TEXT", last.Name))
+			"user: /msg NAME TEXT", last.Nick))
 	}
 	return to, nil
 }

@@ -106,7 +106,7 @@ func (a Actor) confirmDeleteAll(who User, typed string, messages *lang.Phrase) e
 	if !a.needsConfirmation(question) {
 		return nil
 	}
-	return confirmationError(question, "This permanently deletes %s of %s in %s. To do that, type again: /delete %s all", messages, who.Name, a.Place, typed)
+	return confirmationError(question, "This permanently deletes %s of %s in %s. To do that, type again: /delete %s all", messages, who.Nick, a.Place, typed)
 }
 
 // ConfirmRedeemKeyCode asks for confirmation if redeeming a /key add code would end the actor's current account and

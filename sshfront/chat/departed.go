@@ -25,7 +25,7 @@ func lastOwner(st *fsm.State, key string) (User, bool) {
 // hasLeftUnderNick reports whether a user currently owns no nickname, and their last nickname was former.Name.
 func hasLeftUnderNick(st *fsm.State, former User) bool {
 	p, _ := st.Users().Get(former.ID)
-	return len(st.Lease().Owned(former.ID)) == 0 && strings.EqualFold(p.Nick, former.Name)
+	return len(st.Lease().Owned(former.ID)) == 0 && strings.EqualFold(p.Nick, former.Nick)
 }
 
 // explainUnownedNick describes what happened to the last owner of a free nickname. It returns nil if the actor is not
@@ -52,14 +52,14 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	log := st.OwnerLog().Of(n.Key)
 	switch left := a.FormatDayAndTime(p.Wall); {
 	case st.Lease().Nick(n.Key).State != lease.Free:
-		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Name, left, p.Nick)
+		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Nick, left, p.Nick)
 	case len(log) == 0 || log[len(log)-1].Cause != turn.GraceOver:
-		return lang.New("%s went offline at %s and no longer has a nickname.", former.Name, left)
+		return lang.New("%s went offline at %s and no longer has a nickname.", former.Nick, left)
 	case shared == "":
-		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register.", former.Name, left)
+		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register.", former.Nick, left)
 	default:
 		return lang.New("%s went offline at %s and has not registered. Direct messages reach an offline user only after /register. To leave a message, mention %s in %s.",
-			former.Name, left, p.Nick, shared)
+			former.Nick, left, p.Nick, shared)
 	}
 }
 

@@ -33,17 +33,17 @@ type ListedUser struct {
 }
 
 // Users returns a record for each of the given nicknames that is still in use. Callers pass a page of the result of
-// lookup.OnlineNames or ConnectedMembers.
-func (a Actor) Users(names []lookup.Name) []ListedUser {
+// lookup.OnlineNicks or ConnectedMembers.
+func (a Actor) Users(names []lookup.Nick) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
-	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Name) {
+	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Nick) {
 		isOperator := st.IsRoomOperatorFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Nick(listed.Key)
 			if !lookup.InUse(st, n.Ownership) || n.Owner != listed.Owner {
 				continue
 			}
-			u := ListedUser{User: record.OfName(st, n), Operator: isOperator(n.Owner)}
+			u := ListedUser{User: record.OfNick(st, n), Operator: isOperator(n.Owner)}
 			for _, session := range st.Lease().Connections(n.Live) {
 				row, _ := st.Lease().Session(session)
 				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(row.Since))
@@ -171,7 +171,7 @@ func (a Actor) CountUnread(shown func(place string) id.Event, wanted func(place 
 
 // ConnectedMembers returns the nicknames of a room's connected members, sorted by key. For a large room it iterates
 // over sessions instead of members.
-func (a Actor) ConnectedMembers(place string) (all []lookup.Name) {
+func (a Actor) ConnectedMembers(place string) (all []lookup.Nick) {
 	large := false
 	a.View(func(st *fsm.State) {
 		large = st.Rooms().Size(place) > MembersPerLock
@@ -180,21 +180,21 @@ func (a Actor) ConnectedMembers(place string) (all []lookup.Name) {
 		}
 	})
 	if large {
-		return lookup.OnlineNames(a.View, func(st *fsm.State, n lookup.Name) bool { return st.Rooms().In(place, n.Owner) })
+		return lookup.OnlineNicks(a.View, func(st *fsm.State, n lookup.Nick) bool { return st.Rooms().In(place, n.Owner) })
 	}
 	return all
 }
 
 // ConnectedNicksIn returns the nicknames of a room's connected members, sorted by key. It iterates over all members.
-func ConnectedNicksIn(st *fsm.State, place string) (all []lookup.Name) {
+func ConnectedNicksIn(st *fsm.State, place string) (all []lookup.Nick) {
 	for _, who := range st.Rooms().Crowd(place) {
 		for _, key := range st.Lease().Owned(who) {
 			if lookup.InUse(st, st.Lease().Row(key)) {
-				all = append(all, lookup.Name{Key: key, Owner: who})
+				all = append(all, lookup.Nick{Key: key, Owner: who})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b lookup.Name) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b lookup.Nick) int { return cmp.Compare(a.Key, b.Key) })
 	return all
 }
 

@@ -36,7 +36,7 @@ func LobbyRemovalError() error {
 }
 
 func (a Actor) notMemberError(who User) error {
-	return newRefusal(fsm.NotThere, "%s is not in %s.%s", who.Name, a.Place, a.formerOwnerHint(who))
+	return newRefusal(fsm.NotThere, "%s is not in %s.%s", who.Nick, a.Place, a.formerOwnerHint(who))
 }
 
 // Kick removes a user from the actor's room, or withdraws their invitation.
@@ -47,7 +47,7 @@ func (a Actor) Kick(who User, reason string) (Change, error) {
 	change := Change{Command: fsm.RoomKick{Room: a.Place, Who: who.ID, Reason: reason}.By}
 	switch in, invited := a.membershipStatus(who); {
 	case invited:
-		change.Note = a.fixedNoteFunc("%s is no longer invited to %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer invited to %s.", who.Nick, a.Place)
 	case !in:
 		change.PredictedErr = a.notMemberError(who)
 	}
@@ -56,14 +56,14 @@ func (a Actor) Kick(who User, reason string) (Change, error) {
 
 // Ban bans a user from the actor's room, or mutes them there. A duration of 0 means permanently.
 func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Change, error) {
-	note := a.Lang.Text("%s is banned from %s %s.", who.Name, a.Place, formatBanDuration(d))
+	note := a.Lang.Text("%s is banned from %s %s.", who.Nick, a.Place, formatBanDuration(d))
 	if kind == ban.Mute {
-		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, formatBanDuration(d))
+		note = a.Lang.Text("%s is muted in %s %s.", who.Nick, a.Place, formatBanDuration(d))
 	}
 	note += a.formerOwnerHint(who) + a.ReplacedBanNote(kind, who)
 	change := Change{Command: fsm.RoomBan{Room: a.Place, What: kind, Who: who.ID, For: d, Reason: reason}.By, Note: func() string { return note }}
 	if kind == ban.Out && who.ID.Guest() {
-		change.PredictedErr = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
+		change.PredictedErr = newRefusal(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Nick)
 	}
 	return change, a.validateModeration(who, reason, kind == ban.Out)
 }
@@ -75,12 +75,12 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	a.View(func(st *fsm.State) { _, everywhere = st.ApplicableBan("", ban.Mute, who.ID) })
 	switch {
 	case kind == ban.Out:
-		change.Note = a.fixedNoteFunc("%s is no longer banned from %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer banned from %s.", who.Nick, a.Place)
 	case everywhere:
 		change.Note = a.fixedNoteFunc("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
-			who.Name, a.Place, who.Name)
+			who.Nick, a.Place, who.Nick)
 	default:
-		change.Note = a.fixedNoteFunc("%s is no longer muted in %s.", who.Name, a.Place)
+		change.Note = a.fixedNoteFunc("%s is no longer muted in %s.", who.Nick, a.Place)
 	}
 	return change, nil
 }
@@ -104,15 +104,15 @@ func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	case !in:
 		change.PredictedErr = a.notMemberError(who)
 	case on && is:
-		change.NoOpReason = lang.New("%s is already a moderator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is already a moderator of %s.", who.Nick, a.Place)
 	case !on && !is && actsAsOperator:
 		change.PredictedErr = newRefusal(fsm.LastOperator, "%s moderates %s while its moderators have no access. Add another "+
-			"moderator first: /op NAME", who.Name, a.Place)
+			"moderator first: /op NAME", who.Nick, a.Place)
 	case !on && !is:
-		change.NoOpReason = lang.New("%s is not a moderator of %s.", who.Name, a.Place)
+		change.NoOpReason = lang.New("%s is not a moderator of %s.", who.Nick, a.Place)
 	case a.RoomProperties().Permanent(): // the room needs no operator
 	case !on && len(operators) == 1:
-		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only moderator of %s. Add another one first: /op NAME", who.Name, a.Place)
+		change.PredictedErr = newRefusal(fsm.LastOperator, "%s is the only moderator of %s. Add another one first: /op NAME", who.Nick, a.Place)
 	case !on && actsAsOperator && !otherHasAccess:
 		change.PredictedErr = newRefusal(fsm.LastOperator, "The other moderators of %s have no access. Add another one first: /op NAME", a.Place)
 	}

@@ -48,9 +48,9 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 	present := a.memberNickMatcher()
 	var search match.MentionSearch // shared by all candidates, so that one work limit covers them all
 	for _, r := range a.mentionCandidates(m) {
-		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
+		same := func(u User) bool { return u.ID == r.ID || u.Nick == r.Nick }
 		mentionsUser := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
-		search.Name, search.OtherOwners = r.Name, mention.OtherUsers{View: a.View, Except: r.ID}
+		search.Name, search.OtherOwners = r.Nick, mention.OtherUsers{View: a.View, Except: r.ID}
 		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !mentionsUser(&m) || mentionsUser(&before) {
 			continue
 		}
@@ -172,7 +172,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.outsiderNote(st, place, r.User), nil // always warn, because nothing alerts the user
 	}
 	if len(st.Lease().Owned(r.ID)) == 0 {
-		n, _ := nick.Parse(r.Name)
+		n, _ := nick.Parse(r.Nick)
 		if st.Lease().Nick(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
 			return "", nil
 		}
@@ -181,16 +181,16 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		if r.addressed {
 			recent = nil // always warn, because the user never gets the message
 		}
-		return a.noAccessText(r.Name), since(func(history.Message) bool { return true })
+		return a.noAccessText(r.Nick), since(func(history.Message) bool { return true })
 	}
 	if !lookup.Connected(st, r.ID) {
-		return a.Lang.Text("%s disconnected at %s and is offline.", r.Name, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+		return a.Lang.Text("%s disconnected at %s and is offline.", r.Nick, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
 		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
 			away.Text = ""
 		}
-		return a.Lang.Text("%s is %s", r.Name, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
+		return a.Lang.Text("%s is %s", r.Nick, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
 	}
 	return "", nil
 }
@@ -200,13 +200,13 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 func (a Actor) outsiderNote(st *fsm.State, place string, u User) string {
 	switch r, _ := st.Rooms().Room(place); {
 	case r.Keeps == room.KeepsNothing:
-		return a.Lang.Text("%s is not in %s and will not see this.", u.Name, place)
+		return a.Lang.Text("%s is not in %s and will not see this.", u.Nick, place)
 	case readerStatus(st, place, u.ID) == record.ReaderInvited:
-		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Name, place)
+		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Nick, place)
 	case r.Private:
-		return a.Lang.Text("%s is not in %s and will not see this unless they are invited.", u.Name, place)
+		return a.Lang.Text("%s is not in %s and will not see this unless they are invited.", u.Nick, place)
 	}
-	return a.Lang.Text("%s is not in %s and will not see this unless they join.", u.Name, place)
+	return a.Lang.Text("%s is not in %s and will not see this unless they join.", u.Nick, place)
 }
 
 // hasEarlierMention reports whether the actor has already mentioned a user in one of the recent messages. The message
@@ -258,7 +258,7 @@ func (a Actor) NoAccessNote(who User) (note string) {
 	a.View(func(st *fsm.State) {
 		if lookup.IsLockedOut(st, who.ID) {
 			p, _ := st.Users().Get(who.ID)
-			note = a.noAccessText(cmp.Or(who.Name, p.Nick))
+			note = a.noAccessText(cmp.Or(who.Nick, p.Nick))
 		}
 	})
 	return note

@@ -65,7 +65,7 @@ func (w randomCluster) step(r *rand.Rand) {
 	who, duration := other.ID, oneOf(r, 0, id.Minute)
 	switch r.IntN(10) {
 	case 0:
-		w.tryLogin(user, oneOf(r, user, other.Name), oneOf(r, 0, fsm.ForCommand, fsm.ForBot, fsm.ForPipe))
+		w.tryLogin(user, oneOf(r, user, other.Nick), oneOf(r, 0, fsm.ForCommand, fsm.ForBot, fsm.ForPipe))
 	case 1:
 		w.Commit(testIncarnation, oneOf[fsm.Command](r, fsm.Detach{Session: w.sessions[user]}, fsm.Release{Session: w.sessions[user]}))
 	case 2:
@@ -76,7 +76,7 @@ func (w randomCluster) step(r *rand.Rand) {
 		w.Commit(testIncarnation, oneOf[fsm.Command](r,
 			fsm.Ban{What: ban.Out, Subject: string(who), For: duration}, fsm.Ban{What: ban.Mute, Subject: string(who)},
 			fsm.Unban{What: ban.Out, Subject: string(who)}, fsm.Allow{Identity: who}, fsm.Disallow{Identity: who},
-			fsm.JoinTeam{Nick: testNick(other.Name), Owner: who}, fsm.LeaveTeam{Who: who},
+			fsm.JoinTeam{Nick: testNick(other.Nick), Owner: who}, fsm.LeaveTeam{Who: who},
 			fsm.SetSetting{Name: oneOf(r, setting.Allowlist, setting.Registered), Value: r.Int64N(2)},
 		))
 	default:

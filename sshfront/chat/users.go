@@ -26,7 +26,7 @@ const (
 // User is an identity together with the nickname by which the actor knows it.
 type User struct {
 	ID   id.Identity
-	Name string
+	Nick string
 }
 
 // FindNickOrLookAlike looks up a typed nickname, with or without @. If it has no owner, an owned look-alike is returned
@@ -226,11 +226,11 @@ func (a Actor) formerOwnerHint(who User) string {
 	if in {
 		return ""
 	}
-	had := a.membersFormerlyNamed(who.Name, who.ID)
+	had := a.membersFormerlyNamed(who.Nick, who.ID)
 	if len(had) == 0 {
 		return ""
 	}
-	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the nickname.", who.Name,
+	return a.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the nickname.", who.Nick,
 		texts.JoinWithOr(a.Lang, texts.TruncateList(a.Lang, maxListed, shortKeys(had))))
 }
 

@@ -54,7 +54,7 @@ func (c command) who() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	all := c.Client.Actor().Users(lookup.OnlineNames(c.Host.View, nil))
+	all := c.Client.Actor().Users(lookup.OnlineNicks(c.Host.View, nil))
 	switch {
 	case array:
 		return c.exitStatusAfterWrite(c.writeJSON(all))

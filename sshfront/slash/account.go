@@ -131,7 +131,7 @@ func isOnTeamServer(c Call) bool {
 }
 
 func runRelease(c Call) Outcome {
-	if c.Args == "" && !c.HasTeamName() {
+	if c.Args == "" && !c.HasTeamNick() {
 		return Outcome{Quit: true, ReleaseNick: true}
 	}
 	return c.toOutcome(c.ReleaseNick(cmp.Or(c.Args, c.Nick.Display)))

@@ -53,7 +53,7 @@ func runUnmute(c Call) Outcome {
 	byCluster, everywhere := c.ResolveGloballyMutedUser(c.Args)
 	switch {
 	case !ok && everywhere:
-		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.Name, byCluster.Name)
+		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.Nick, byCluster.Nick)
 	case !ok:
 		return c.refusef("%s is not muted in %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
@@ -126,7 +126,7 @@ func parseBanArgs(c Call, who chat.User, args string) (d id.Duration, reason, er
 	}
 	if named := amount.Mention(reason); duration == 0 && named != "" {
 		return 0, "", c.Lang.Text("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s TIME REASON. Without an end: /%[2]s %[3]s forever REASON",
-			named, c.command.Name, who.Name)
+			named, c.command.Name, who.Nick)
 	}
 	return d, reason, ""
 }

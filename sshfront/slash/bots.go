@@ -117,7 +117,7 @@ func (b botCommand) invoke(c Call, typed, args string) Outcome {
 	if !b.connected {
 		return c.refusef("/%s is a command of %s, who is offline.", b.Name, b.nick)
 	}
-	return c.toOutcome(c.CallBot(chat.User{ID: b.from, Name: b.nick}, b.Name, args), nil)
+	return c.toOutcome(c.CallBot(chat.User{ID: b.from, Nick: b.nick}, b.Name, args), nil)
 }
 
 // qualifiedName returns the command's name in the form NAME@BOT.

@@ -136,8 +136,8 @@ func matchingRoomNames(c Call, word string, all bool) (found []string) {
 func matchingNicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
 	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: chat.MaxMembersScanned}
-	s.connected = sync.OnceValue(func() []lookup.Name {
-		return lookup.OnlineNames(c.View, func(_ *fsm.State, n lookup.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
+	s.connected = sync.OnceValue(func() []lookup.Nick {
+		return lookup.OnlineNicks(c.View, func(_ *fsm.State, n lookup.Nick) bool { return strings.HasPrefix(n.Key, s.prefix) })
 	})
 	var places, private []string
 	c.View(func(st *fsm.State) {
@@ -180,7 +180,7 @@ type nickSearch struct {
 	ignored []string // matching nicknames of ignored users
 
 	budget    int                  // number of members that may still be visited
-	connected func() []lookup.Name // returns the matching nicknames of connected users
+	connected func() []lookup.Nick // returns the matching nicknames of connected users
 }
 
 // addSpeakers adds the members who recently posted in a room, most recent first.
@@ -232,7 +232,7 @@ func (s *nickSearch) addMembers(place string) {
 
 // addConnected adds the members of a room who are connected.
 func (s *nickSearch) addConnected(place string) {
-	chat.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []lookup.Name) {
+	chat.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []lookup.Nick) {
 		for _, n := range batch {
 			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
 				s.add(st, n.Owner)

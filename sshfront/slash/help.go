@@ -137,7 +137,7 @@ func commandHelp(c Call, cmd Command) string {
 	if cmd.helpOnTeamServer != nil && isOnTeamServer(c) {
 		text = cmd.helpOnTeamServer.In(c.Lang)
 	}
-	if cmd.helpMentionsExpiry && c.HasTeamName() {
+	if cmd.helpMentionsExpiry && c.HasTeamNick() {
 		text = c.Lang.Text("%s. But %s is your nickname in the team, which does not expire and cannot be given up", text, c.Nick.Display)
 	}
 	words := render.Words(text)

@@ -19,23 +19,23 @@ func ignoredUsers(c Call) (all []chat.User) {
 	c.View(func(st *fsm.State) {
 		for _, who := range st.Profiles().Of(c.Who).Ignores {
 			p, _ := st.Users().Get(who)
-			u := chat.User{ID: who, Name: chat.DisambiguateNick(st, who, p.Nick)}
+			u := chat.User{ID: who, Nick: chat.DisambiguateNick(st, who, p.Nick)}
 			if n, ok := chat.ReachableNick(st, who, p.Nick); ok {
-				u.Name = n.Display
+				u.Nick = n.Display
 			}
-			if u.Name == "" {
-				u.Name = id.Short(who)
+			if u.Nick == "" {
+				u.Nick = id.Short(who)
 			}
 			all = append(all, u)
 		}
 	})
-	slices.SortFunc(all, func(a, b chat.User) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b chat.User) int { return strings.Compare(a.Nick, b.Nick) })
 	return all
 }
 
 func ignoredNames(c Call) (names []string) {
 	for _, u := range ignoredUsers(c) {
-		names = append(names, u.Name)
+		names = append(names, u.Nick)
 	}
 	return names
 }
@@ -65,8 +65,8 @@ func runUnignore(c Call) Outcome {
 	i := slices.IndexFunc(all, func(u chat.User) bool { return err == nil && u.ID == owned.Owner })
 	if i < 0 { // the nickname may have changed owner
 		i = slices.IndexFunc(all, func(u chat.User) bool {
-			last, _, _ := strings.Cut(u.Name, " ")
-			return strings.EqualFold(u.Name, typed) || strings.EqualFold(last, typed) || id.Short(u.ID) == typed
+			last, _, _ := strings.Cut(u.Nick, " ")
+			return strings.EqualFold(u.Nick, typed) || strings.EqualFold(last, typed) || id.Short(u.ID) == typed
 		})
 	}
 	if i >= 0 {
@@ -81,7 +81,7 @@ func completeIgnoredNick(c Call, before, word string) []string {
 	}
 	var names []string
 	for _, u := range ignoredUsers(c) {
-		if name, _, former := strings.Cut(u.Name, " "); former {
+		if name, _, former := strings.Cut(u.Nick, " "); former {
 			names = append(names, id.Short(u.ID))
 		} else {
 			names = append(names, name)

@@ -271,13 +271,13 @@ func Alone(c Call) string {
 	c.View(func(st *fsm.State) {
 		connected = lookup.Connected(st, who)
 		if len(st.Lease().Owned(who)) == 0 {
-			gone = c.DescribeDepartedUser(st, chat.User{ID: who, Name: c.PartnerNick})
+			gone = c.DescribeDepartedUser(st, chat.User{ID: who, Nick: c.PartnerNick})
 		}
 	})
 	if gone != nil {
 		return c.Lang.Text("DM with %s. %s", c.PartnerNick, gone)
 	}
-	if note := c.NoAccessNote(chat.User{ID: who, Name: c.PartnerNick}); note != "" {
+	if note := c.NoAccessNote(chat.User{ID: who, Nick: c.PartnerNick}); note != "" {
 		return c.Lang.Text("DM with %s. %s", c.PartnerNick, note)
 	}
 	if a, ok := c.CurrentAbsence(who); ok {

@@ -172,7 +172,7 @@ func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 }
 
 func runSlashWho(c Call) Outcome {
-	all := lookup.OnlineNames(c.View, nil)
+	all := lookup.OnlineNicks(c.View, nil)
 	var rows [][]string
 	for _, u := range c.Users(all[:min(len(all), maxNamesListed)]) {
 		rows = append(rows, formatWhoTableRow(c.Lang, u))

@@ -39,12 +39,12 @@ type Query struct {
 	CaughtUp id.Event // a gap that affects all places is reported only if it ends after this event
 
 	// Match is a predicate that runs inside the archive, which makes it faster than Filter. It may be called twice
-	// for a row, and must not take the state's lock. The Terms, Authors and Names fields are hints for the index, see
+	// for a row, and must not take the state's lock. The Terms, Authors and Nicks fields are hints for the index, see
 	// archival.Query.
 	Match   func(*archival.Row) bool
 	Terms   []string
 	Authors []id.Identity
-	Names   []string
+	Nicks   []string
 
 	// Filter is called exactly once, in cursor order, for each row that the user may read and that Match accepts. It
 	// may take the state's lock.
@@ -189,7 +189,7 @@ func (c *Cursor) nextPageQuery(got *batch) archival.Query {
 	query := archival.Query{
 		Spans: q.Places, Everywhere: q.Everywhere, For: c.who, IDs: q.ids,
 		After: q.After, Before: q.Before, Since: q.Since, Until: q.Until, Forward: q.Forward,
-		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Nicks: q.Names,
+		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Nicks: q.Nicks,
 		Limit: min(got.Rows-len(got.rows), scanRows) + min(extraRows, scanRows),
 		Bytes: scanBytes,
 	}

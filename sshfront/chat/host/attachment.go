@@ -254,7 +254,7 @@ func (a *Attachment) Actor() chat.Actor {
 // Texts returns a formatter for user-facing texts that uses the client's language and UTC.
 func (a *Attachment) Texts() texts.User {
 	c := a.client
-	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name, Lang: c.Lang()}
+	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Nick: a.name, Lang: c.Lang()}
 	u.CertificateFault = c.certificateFault
 	if h := a.Seat().Holds(); h.Attached {
 		u.Held = h.Nick

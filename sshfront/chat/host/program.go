@@ -49,7 +49,7 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 }
 
 func (a *Attachment) claimRefusedError(n lease.Nick, answer fsm.Answer) *End {
-	return &End{Cause: NickRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
+	return &End{Cause: NickRefused, Text: a.Texts().NickRefused(n, answer), Code: answer.Code}
 }
 
 // Check returns an *End if the session of an exec command or bot has ended permanently. It also updates the

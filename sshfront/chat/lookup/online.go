@@ -12,25 +12,25 @@ import (
 // View calls a function with the state, under its lock.
 type View = func(func(*fsm.State))
 
-// Name identifies a nickname that is in use.
-type Name struct {
+// Nick identifies a nickname that is in use.
+type Nick struct {
 	Key   string
 	Owner id.Identity
 }
 
-// OnlineNames returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all nicknames.
-func OnlineNames(view View, filter func(*fsm.State, Name) bool) (all []Name) {
+// OnlineNicks returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all nicknames.
+func OnlineNicks(view View, filter func(*fsm.State, Nick) bool) (all []Nick) {
 	for group := range lease.Groups {
 		view(func(st *fsm.State) {
 			for _, s := range st.Lease().SessionsIn(group) {
-				if n := (Name{s.Nick, s.Identity}); (filter == nil || filter(st, n)) && countsAsConnected(st, s) {
+				if n := (Nick{s.Nick, s.Identity}); (filter == nil || filter(st, n)) && countsAsConnected(st, s) {
 					all = append(all, n)
 				}
 			}
 		})
 	}
-	slices.SortFunc(all, func(a, b Name) int { return strings.Compare(a.Key, b.Key) })
-	return slices.CompactFunc(all, func(a, b Name) bool { return a.Key == b.Key })
+	slices.SortFunc(all, func(a, b Nick) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(all, func(a, b Nick) bool { return a.Key == b.Key })
 }
 
 // CountOnlineByRoom returns how many members of each room are connected.

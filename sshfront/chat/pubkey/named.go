@@ -8,7 +8,7 @@ import (
 // NamedKey is a key together with the name that precedes it on its line.
 type NamedKey struct {
 	Key
-	Name string
+	Nick string
 	Line int // 1-based line number in the input
 }
 
@@ -32,7 +32,7 @@ func ParseNamed(text string) ([]NamedKey, error) {
 		for _, k := range keys {
 			k.acceptAuthority()
 			k.parsedCert = nil // only a cert-authority line keeps a pair listed
-			all = append(all, NamedKey{Key: k, Name: name, Line: at + 1})
+			all = append(all, NamedKey{Key: k, Nick: name, Line: at + 1})
 		}
 		at += used
 	}

@@ -25,8 +25,8 @@ type Session struct {
 	Since Time   `json:"since"`
 }
 
-// OfName returns the User record for a nickname. The result does not reference the state.
-func OfName(st *fsm.State, n lease.Status) User {
+// OfNick returns the User record for a nickname. The result does not reference the state.
+func OfNick(st *fsm.State, n lease.Status) User {
 	u := User{Nick: n.Display, Owner: n.Owner, Sessions: []Session{}}
 	_, u.Bot = st.Bots().Get(n.Owner)
 	if a, is := st.Away(n.Owner); is {
@@ -77,7 +77,7 @@ func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 // WhoisOf returns the whois record of an owned nickname, limited to what the reader may see.
 func WhoisOf(st *fsm.State, n lease.Status, reader id.Identity) Whois {
 	p := Whois{
-		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
+		User: OfNick(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
 		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: lookup.IsLockedOut(st, n.Owner),
 	}
 	if !n.Owner.Guest() {

@@ -72,7 +72,7 @@ func (f Finder) historyQuery(q Query) chathistory.Query {
 	query.Until = q.Period.Until
 	by := f.newAuthorFilter(q.From)
 	for _, n := range q.From {
-		query.Names = append(query.Names, match.Searchable(n.Display))
+		query.Nicks = append(query.Nicks, match.Searchable(n.Display))
 	}
 	query.Authors = by.owners
 	query.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsSpace)

@@ -43,7 +43,7 @@ func TestAllRefusalsAreTranslatedToChinese(t *testing.T) {
 			if text := u.refusalText(a); text != "" { // Codes without a text never reach users.
 				check(text)
 				check(u.CodeRefused(a))
-				check(u.NameRefused(lease.Nick{Display: "小红"}, a))
+				check(u.NickRefused(lease.Nick{Display: "小红"}, a))
 			}
 		}
 	}

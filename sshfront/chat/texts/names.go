@@ -12,8 +12,8 @@ import (
 	"moniker/sshfront/text/lang"
 )
 
-// NameRefused explains why the user's claim of nickname n was refused.
-func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
+// NickRefused explains why the user's claim of nickname n was refused.
+func (u User) NickRefused(n lease.Nick, a fsm.Answer) string {
 	switch a.Code {
 	case fsm.Taken:
 		return u.explainNickTaken(n, a.Refusal)
@@ -76,7 +76,7 @@ func (u User) explainNickTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if conflict.Key != n.Key {
 		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, conflict.Display, LookAlikeHint(u.Lang, n.Display, conflict.Display))
 	}
-	if u.Name.Key != "" {
+	if u.Nick.Key != "" {
 		return text
 	}
 	if u.Kind.HasPrompt() {
@@ -127,8 +127,8 @@ func (u User) explainNickLimit(r *fsm.Refusal) string {
 
 // SessionEnded explains why the cluster has ended the session.
 func (u User) SessionEnded(w turn.Cause) string {
-	name := u.Name.Display
-	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Nick(u.Name.Key).Owner == u.Who })
+	name := u.Nick.Display
+	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Nick(u.Nick.Key).Owner == u.Who })
 	switch {
 	case w == turn.KeyGone:
 		return u.Lang.Text("Your key was removed. This session has ended.")
@@ -146,9 +146,9 @@ func (u User) SessionEnded(w turn.Cause) string {
 	return u.Lang.Text("An operator has ended this session. %s stays yours, and you can connect again.", name)
 }
 
-// NameKept describes how long the user is guaranteed to own their nickname after the session ends.
-func (u User) NameKept() string {
-	name := u.Name.Display
+// NickKept describes how long the user is guaranteed to own their nickname after the session ends.
+func (u User) NickKept() string {
+	name := u.Nick.Display
 	if u.Who.Guest() {
 		return u.Lang.Text("%s becomes free as soon as the cluster knows that you have left.", name)
 	}
@@ -156,7 +156,7 @@ func (u User) NameKept() string {
 	registered := false
 	u.View(func(st *fsm.State) {
 		grace = st.Settings().Span(setting.LeaseGrace)
-		registered = st.Lease().Nick(u.Name.Key).Registered
+		registered = st.Lease().Nick(u.Nick.Key).Registered
 	})
 	if registered {
 		return u.Lang.Text("%s is registered: it stays yours.", name)
@@ -164,18 +164,18 @@ func (u User) NameKept() string {
 	return u.Lang.Text("%s stays yours for at least %s.", name, RoundedDuration(grace))
 }
 
-// NameAfter describes the status of the nickname after the session has detached from the cluster. released is true if
+// NickAfter describes the status of the nickname after the session has detached from the cluster. released is true if
 // the user released the nickname. err is the error from detaching. The result is "" if the user only leaves one of
 // several sessions.
-func (u User) NameAfter(released bool, err error) string {
-	name := u.Name.Display
+func (u User) NickAfter(released bool, err error) string {
+	name := u.Nick.Display
 	if err != nil && released {
 		return u.Lang.Text("It is not known yet whether %s is free.", name)
 	}
-	now := fsm.Query(u.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(u.Name.Key) })
+	now := fsm.Query(u.View, func(st *fsm.State) lease.Status { return st.Lease().Nick(u.Nick.Key) })
 	switch {
 	case err != nil:
-		return u.NameKept()
+		return u.NickKept()
 	case now.Owner != u.Who:
 		return u.Lang.Text("%s is free now.", name)
 	case now.State == lease.Held && released:
@@ -183,5 +183,5 @@ func (u User) NameAfter(released bool, err error) string {
 	case now.State == lease.Held:
 		return ""
 	}
-	return u.NameKept()
+	return u.NickKept()
 }

@@ -107,7 +107,7 @@ func (u User) refusalText(a fsm.Answer) string {
 		return u.Lang.Text("The cluster has no memory left for this. Its operators can raise the limit.")
 	case fsm.NoSession, fsm.Fenced, fsm.Stale:
 		if u.Renamed(a) {
-			return u.Lang.Text("You are %s now, and this was typed as %s.", u.Held.Display, u.Name.Display)
+			return u.Lang.Text("You are %s now, and this was typed as %s.", u.Held.Display, u.Nick.Display)
 		}
 		return u.Lang.Text("This session has ended: %s was cut off for too long. Connect again. Only this line was lost.", u.Node)
 	}
@@ -126,7 +126,7 @@ func (u User) explainDirectMessagePolicy(policy string) string {
 // Renamed reports whether a command was refused because an operator changed the user's nickname while the command was
 // in flight.
 func (u User) Renamed(a fsm.Answer) bool {
-	return a.Code == fsm.Fenced && u.Held.Key != "" && u.Held.Key != u.Name.Key
+	return a.Code == fsm.Fenced && u.Held.Key != "" && u.Held.Key != u.Nick.Key
 }
 
 // CodeRefused explains why a code from /key add did not add the user's key.

@@ -30,7 +30,7 @@ type User struct {
 	Node string                 // the name of the node that the user is connected to
 	Who  id.Identity
 	Key  id.Fingerprint // the key that the user authenticated with
-	Name lease.Nick     // the session's nickname as the user knows it; zero if there is none
+	Nick lease.Nick     // the session's nickname as the user knows it; zero if there is none
 	Held lease.Nick     // the session's nickname as the node knows it; zero while detached
 
 	CertificateFault *pubkey.CertificateFault // why the user's certificate did not admit them; may be nil

@@ -70,7 +70,7 @@ func (s State) oversizedField() string {
 	typed := s.Typed
 	live := s.Live
 	switch {
-	case who != nil && (anyLongerThan(maxName, who.Name, who.Stream) || len(who.Sessions) > maxLines):
+	case who != nil && (anyLongerThan(maxName, who.Nick, who.Stream) || len(who.Sessions) > maxLines):
 		return "who"
 	case where != nil && anyLongerThan(maxName, where.Place, where.Room, where.With, where.Round, where.Back):
 		return "where"

@@ -20,7 +20,7 @@ func fullState() State {
 	long := strings.Repeat("🎉", 4000)
 	history := slices.Repeat([]string{strings.Repeat("<", 327)}, 100)
 	return State{
-		Who:   &Who{Name: "alice", Stream: "stream", Sessions: make([]id.Session, 8)},
+		Who:   &Who{Nick: "alice", Stream: "stream", Sessions: make([]id.Session, 8)},
 		Where: &Where{Place: "#lobby", Room: "#lobby"},
 		Shown: &Shown{Reads: makeReadPositions(1000)},
 		Typed: &Typed{Lines: slices.Repeat([]Line{{ID: "a", Text: long}}, 21), Back: slices.Repeat([]string{"a, [b]"}, 52)},

@@ -26,7 +26,7 @@ type State struct {
 
 // Who identifies the user of the terminal.
 type Who struct {
-	Name     string       `json:"name"`     // the nickname; "" while the user has none
+	Nick     string       `json:"name"`     // the nickname; "" while the user has none
 	Stream   string       `json:"stream"`   // prefix of the idempotency keys of all lines typed at this terminal
 	Sessions []id.Session `json:"sessions"` // the terminal's most recent sessions
 

@@ -46,9 +46,9 @@ func (n outageNotifier) showOutage(removed bool) {
 	node, u := n.host.NodeName, n.texts()
 	switch level := n.outage.Level; {
 	case level == host.Lost:
-		text := u.Lang.Text("%s has been cut off for so long that %s may have another owner now.", node, u.Name.Display)
+		text := u.Lang.Text("%s has been cut off for so long that %s may have another owner now.", node, u.Nick.Display)
 		if removed {
-			text = u.Lang.Text("%s was removed from the cluster. %s", node, u.NameKept())
+			text = u.Lang.Text("%s was removed from the cluster. %s", node, u.NickKept())
 		}
 		n.screen.ShowSystem(text+n.otherNodesHint(u.Lang.Text(" Come back through another node:")), true)
 		n.lifecycle.finish(endNodeLost)
@@ -58,6 +58,6 @@ func (n outageNotifier) showOutage(removed bool) {
 	case level == host.Waiting:
 		n.screen.ShowSystem(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:
-		n.screen.ShowSystem(u.Lang.Text("Read-only. %s", u.NameKept())+n.otherNodesHint(u.Lang.Text(" If another node answers, come back through it:")), true)
+		n.screen.ShowSystem(u.Lang.Text("Read-only. %s", u.NickKept())+n.otherNodesHint(u.Lang.Text(" If another node answers, come back through it:")), true)
 	}
 }

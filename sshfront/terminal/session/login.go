@@ -237,7 +237,7 @@ func (l *loginFlow) handleClaimRefusal(wanted lease.Nick, a fsm.Answer) {
 	if l.lifecycle.lastActivePhase() == reattaching { // Continue as a new login.
 		l.lifecycle.enterPhase(connecting)
 	}
-	explanation := l.texts().NameRefused(wanted, a)
+	explanation := l.texts().NickRefused(wanted, a)
 	owns := fsm.Query(l.host.View, func(st *fsm.State) bool { return len(st.Lease().Owned(l.client.Identity())) > 0 })
 	switch c := a.Code; {
 	case c == fsm.NotByKey: // This node has only just learned that the key belongs to another user.

@@ -45,7 +45,7 @@ func TestLineIsNotPostedAfterJoinFailsDuringOutage(t *testing.T) {
 // connectResumed starts a session for carol with the resume state that "moniker chat" would bring from another node.
 func connectResumed(r *testEnv, where resume.Where, lines ...resume.Line) *client {
 	return startSession(r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
-		Who: &resume.Who{Name: "carol"}, Where: &where, Shown: &resume.Shown{}, Typed: &resume.Typed{Lines: lines}, Live: &line.Live{},
+		Who: &resume.Who{Nick: "carol"}, Where: &where, Shown: &resume.Shown{}, Typed: &resume.Typed{Lines: lines}, Live: &line.Live{},
 	})
 }
 

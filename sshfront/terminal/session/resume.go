@@ -52,14 +52,14 @@ func (r *resumeState) restore(saved *resume.State) {
 		r.keyboard.consumed = max(0, saved.Typed.Taken)
 		r.keyboard.lineEnds.explained = r.keyboard.consumed > 0 // The user has probably ended a line on an earlier node.
 		moves := func(l resume.Line) bool { return slash.Parse(safe.Text(l.Text)).Moves() }
-		if i := slices.IndexFunc(saved.Typed.Lines, moves); i >= 0 && who.Name == "" {
+		if i := slices.IndexFunc(saved.Typed.Lines, moves); i >= 0 && who.Nick == "" {
 			r.queue.RestoreLines(&resume.Typed{Lines: saved.Typed.Lines[i:]}, r.decodeLine) // Restore the pending switch, because the next input is intended for its place.
 		}
 	}
 	r.drafts.moveToHistory(r.queue.RestoreDrafts(saved)...)
 	var name lease.Nick
 	var err error
-	r.host.View(func(st *fsm.State) { name, err = chat.ParseNickToClaim(st, r.client.Identity(), who.Name) })
+	r.host.View(func(st *fsm.State) { name, err = chat.ParseNickToClaim(st, r.client.Identity(), who.Nick) })
 	if err != nil || saved.Where == nil || saved.Shown == nil || saved.Typed == nil || saved.Live == nil {
 		return // The terminal had no nickname, so the login starts over.
 	}
@@ -159,9 +159,9 @@ func (r *resumeState) snapshot() resume.State {
 	if r.user.HasNick() && !slices.Contains(t.OwnSessions, r.id) {
 		t.OwnSessions = append(slices.Clip(t.OwnSessions[max(0, len(t.OwnSessions)-maxOwnSessions+1):]), r.id)
 	}
-	who := resume.Who{Name: r.user.Nick().Display, Stream: r.keyboard.stream, Sessions: t.OwnSessions, Identity: r.client.Identity()}
+	who := resume.Who{Nick: r.user.Nick().Display, Stream: r.keyboard.stream, Sessions: t.OwnSessions, Identity: r.client.Identity()}
 	if r.lifecycle.isClientAway() {
-		who.Name = r.login.absence.name.Display
+		who.Nick = r.login.absence.name.Display
 	}
 	shown := resume.Shown{
 		Past: t.LastShownEvent(), Keyed: t.EventAtLastKey, Sight: resume.Target(t.DefaultTarget()),

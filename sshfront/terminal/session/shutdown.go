@@ -52,7 +52,7 @@ func (s shutdown) run() int {
 		s.timeline.CatchUp()
 	}
 	if s.reason == endServerStopping && s.user.HasNick() {
-		s.screen.ShowSystem(s.screen.Text("%s is stopping. %s", s.host.NodeName, s.texts().NameKept())+s.otherNodesHint(s.screen.Text(" Through another node:")), true)
+		s.screen.ShowSystem(s.screen.Text("%s is stopping. %s", s.host.NodeName, s.texts().NickKept())+s.otherNodesHint(s.screen.Text(" Through another node:")), true)
 	}
 	unsent := s.queue.Drafts()
 	s.showDrafts()
@@ -166,13 +166,13 @@ func (s *shutdown) detach() {
 	err := s.user.Close(s.reason.detachMode(), s.reason.String(), s.detachTimeout())
 	switch {
 	case s.kind == clientkind.Pipe && released && err != nil:
-		s.screen.ShowRefusal(u.NameAfter(true, err))
+		s.screen.ShowRefusal(u.NickAfter(true, err))
 		s.exit = exitUnknown
 	case s.kind == clientkind.Pipe:
 	case s.reason == endNoNick:
 		s.screen.ShowResponse(s.screen.Text("You have chosen no nickname, so this session has ended."))
-	case s.reason.isUserInitiated() && u.Name.Key != "":
-		s.screen.ShowResponse(strings.TrimSpace(s.screen.Text("Bye. %s", u.NameAfter(released, err))))
+	case s.reason.isUserInitiated() && u.Nick.Key != "":
+		s.screen.ShowResponse(strings.TrimSpace(s.screen.Text("Bye. %s", u.NickAfter(released, err))))
 	}
 }
 

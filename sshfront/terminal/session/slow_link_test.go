@@ -179,7 +179,7 @@ func TestTypeAheadProtectionSurvivesFailover(t *testing.T) {
 			saved := resume.State{Typed: &resume.Typed{}}
 			carol.session.base.queue.Save(&saved, nil)
 			next := connectCarol(r, verySlowRTT, &resume.State{
-				Who: &resume.Who{Name: "carol"}, Where: &resume.Where{Place: "#lobby", Room: "#lobby"}, Shown: &resume.Shown{},
+				Who: &resume.Who{Nick: "carol"}, Where: &resume.Where{Place: "#lobby", Room: "#lobby"}, Shown: &resume.Shown{},
 				Typed: &resume.Typed{Ahead: saved.Typed.Ahead}, Live: &line.Live{},
 			})
 			defer next.hangUp()

@@ -229,9 +229,9 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	switch {
 	case t.identity().Guest():
 		nickname = s.Text("You are a guest: the nickname is yours until you leave. To keep one, log in with an SSH key. To create a key: %s", texts.MakeKey)
-	case t.user.Actor().HasTeamName() && s.Kind.IsTerminal():
+	case t.user.Actor().HasTeamNick() && s.Kind.IsTerminal():
 		nickname = ""
-	case t.user.Actor().HasTeamName():
+	case t.user.Actor().HasTeamNick():
 		nickname = s.Text("%s is your nickname in the team, and does not expire.", name)
 	case a.registrationTTL > 0:
 		nickname = s.Text("You keep your nickname for %s after each visit, and get DMs while offline.", texts.RoundedDuration(a.registrationTTL))

@@ -98,7 +98,7 @@ type listedKey struct {
 }
 
 func (f *fileParser) addKey(k pubkey.NamedKey) *pubkey.Error {
-	user, err := f.findOrAddUser(k.Name)
+	user, err := f.findOrAddUser(k.Nick)
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func (c testCluster) parseSync(line string) (users []*User, caller Caller) {
 				if letter == 'p' {
 					key.Principal = "someone@example.org"
 				}
-				user.Keys = append(user.Keys, pubkey.NamedKey{Key: key, Name: name, Line: i + 1})
+				user.Keys = append(user.Keys, pubkey.NamedKey{Key: key, Nick: name, Line: i + 1})
 			}
 			users = append(users, user)
 		case word == "--yes":
@@ -141,7 +141,7 @@ func (c testCluster) sync(line string) Plan {
 	for _, user := range users {
 		keyless[user.Name.Display] = len(user.Keys) == 0
 		for _, k := range user.Keys {
-			listedFor[k.Print] = append(listedFor[k.Print], k.Name)
+			listedFor[k.Print] = append(listedFor[k.Print], k.Nick)
 		}
 	}
 	for letter, who := range c.logins() {
