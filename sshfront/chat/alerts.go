@@ -118,7 +118,7 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 	}
 	present := a.memberNickMatcher()
 	for _, word := range words {
-		search := match.MentionSearch{Name: word, NeedsSign: true, OtherOwners: accentedNickOwners{a.View, word}}
+		search := match.MentionSearch{Nick: word, NeedsSign: true, OtherOwners: accentedNickOwners{a.View, word}}
 		if search.In(text, verbatim, present) {
 			return word
 		}

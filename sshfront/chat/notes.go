@@ -50,7 +50,7 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 	for _, r := range a.mentionCandidates(m) {
 		same := func(u User) bool { return u.ID == r.ID || u.Nick == r.Nick }
 		mentionsUser := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
-		search.Name, search.OtherOwners = r.Nick, mention.OtherUsers{View: a.View, Except: r.ID}
+		search.Nick, search.OtherOwners = r.Nick, mention.OtherUsers{View: a.View, Except: r.ID}
 		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !mentionsUser(&m) || mentionsUser(&before) {
 			continue
 		}

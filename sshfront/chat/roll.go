@@ -178,7 +178,7 @@ func (a Actor) roomsNamedIn(text string) (named []string) {
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(known)) {
-		search := match.MentionSearch{Name: name, NeedsSign: true}
+		search := match.MentionSearch{Nick: name, NeedsSign: true}
 		if search.In(text, true, func(longer string) bool { return known[longer] }) {
 			named = append(named, "#"+name)
 		}

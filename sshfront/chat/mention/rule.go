@@ -59,7 +59,7 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 			names = append(names, other)
 		}
 	}
-	search := match.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, OtherOwners: OtherUsers{view, who}}
+	search := match.MentionSearch{Nick: name, OtherNicks: strings.Join(names[1:], " "), Keywords: keywords, OtherOwners: OtherUsers{view, who}}
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 

@@ -207,7 +207,7 @@ func (s *Screen) appendMessage(dst []byte, m *Message) []byte {
 	if m.Mentioned {
 		sign = '>'
 	}
-	s.style.Name, s.style.Words = m.Reader, m.Bold
+	s.style.Nick, s.style.Words = m.Reader, m.Bold
 	if m.Fold && s.Kind.IsTerminal() {
 		dst = render.Abridged(dst, &s.style, m.Said, sign, m.Own, func(hidden int) string {
 			return s.Text("%d more rows: /raw %s", hidden, record.ID(m.ID).String())

@@ -142,7 +142,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 // fillMessage sets m to the form in which the screen shows p.
 func (t *Timeline) fillMessage(m *screen.Message, p *displayMessage) {
 	own, private, elsewhere := p.From == t.identity(), p.To != "", p.place != t.Place
-	m.Name = p.Nick
+	m.Nick = p.Nick
 	m.By = string(p.From)
 	m.At = p.Wall
 	m.Bold = p.bold
@@ -163,17 +163,17 @@ func (t *Timeline) fillMessage(m *screen.Message, p *displayMessage) {
 	}
 	switch {
 	case private && own:
-		m.Name, m.Bare = t.screen.Text("[to %s]", p.ToNick), true
+		m.Nick, m.Bare = t.screen.Text("[to %s]", p.ToNick), true
 	case private:
-		m.Name = "[" + p.Nick + "]"
+		m.Nick = "[" + p.Nick + "]"
 	case p.Emote:
-		m.Name, m.Text = "*", p.Nick+" "+m.Text
+		m.Nick, m.Text = "*", p.Nick+" "+m.Text
 	}
 	if private && p.Emote {
 		m.Text = "* " + p.Nick + " " + m.Text
 	}
 	if (elsewhere || p.listed) && !private {
-		m.Name = p.place + " " + m.Name
+		m.Nick = p.place + " " + m.Nick
 	}
 	m.Private = t.screen.Kind.IsTerminal() && (private || (elsewhere && !isOpenRoom(t.host, p.place)))
 }

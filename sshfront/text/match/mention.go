@@ -22,8 +22,8 @@ const (
 // exist. After examining maxExaminedBytes bytes, it counts every match as a mention unless the match is inside a
 // Latin word.
 type MentionSearch struct {
-	Name        string
-	OtherNames  string      // the user's other nicknames, separated by spaces
+	Nick        string
+	OtherNicks  string      // the user's other nicknames, separated by spaces
 	Keywords    string      // space-separated keywords, which match anywhere as whole words
 	NeedsSign   bool        // match only @nickname, and only outside code
 	OtherOwners OtherOwners // recognizes other users' nicknames that fold to the same string; may be nil
@@ -62,8 +62,8 @@ func (s *MentionSearch) isOverBudget() bool { return s.examined > maxExaminedByt
 // then matches of the user's keywords. Searching for one nickname or keyword takes time linear in the length of text.
 func (s *MentionSearch) All(text string, verbatim bool, isPresent func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		more := s.yieldNicknameMentions(s.Name, text, verbatim, isPresent, yield)
-		for name, rest := "", s.OtherNames; more && rest != ""; {
+		more := s.yieldNicknameMentions(s.Nick, text, verbatim, isPresent, yield)
+		for name, rest := "", s.OtherNicks; more && rest != ""; {
 			name, rest, _ = strings.Cut(rest, " ")
 			more = s.yieldNicknameMentions(name, text, verbatim, isPresent, yield)
 		}

@@ -68,7 +68,7 @@ func TestMentionsAreDetectedInMultilingualTextButNotInURLs(t *testing.T) {
 		"":      {no: []string{"", "bob"}},
 	} {
 		for _, text := range slices.Concat(c.yes, c.no) {
-			if got := (&MentionSearch{Name: name}).In(text, false, isTestNickname); got != slices.Contains(c.yes, text) {
+			if got := (&MentionSearch{Nick: name}).In(text, false, isTestNickname); got != slices.Contains(c.yes, text) {
 				t.Errorf("%s in %q: %v", name, text, got)
 			}
 		}
@@ -86,7 +86,7 @@ func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
 		written := rapid.SampledFrom([]string{name, strings.ToUpper(name), strings.ToLower(name)}).Draw(t, "written")
 		words := slices.Concat(other.Draw(t, "before"), []string{strings.Replace(form, "N", written, 1)}, other.Draw(t, "after"))
 		text := strings.Join(words, rapid.SampledFrom([]string{" ", "\t", "\n", "\u3000", "\u00a0"}).Draw(t, "blank"))
-		if got := (&MentionSearch{Name: name}).In(text, false, isTestNickname); got != slices.Contains(mentions, form) {
+		if got := (&MentionSearch{Nick: name}).In(text, false, isTestNickname); got != slices.Contains(mentions, form) {
 			t.Fatalf("%s in %q: %v", name, text, got)
 		}
 	})
@@ -96,7 +96,7 @@ func TestMentionSearchYieldsByteRangesOfNicknameInOrder(t *testing.T) {
 	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
 	rapid.Check(t, func(t *rapid.T) {
 		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
-		for from, to := range (&MentionSearch{Name: name}).All(text, false, isTestNickname) {
+		for from, to := range (&MentionSearch{Nick: name}).All(text, false, isTestNickname) {
 			if from < end || text[from:to] != name {
 				t.Fatalf("%d to %d of %q, after %d", from, to, text, end)
 			}
@@ -108,7 +108,7 @@ func TestMentionSearchYieldsByteRangesOfNicknameInOrder(t *testing.T) {
 func TestMentionSearchLimitsNumberOfNicknameLookups(t *testing.T) {
 	for _, text := range []string{strings.Repeat("小红帽", 1_300), strings.Repeat("bob/", 2_000) + "小红"} {
 		lookups := 0
-		(&MentionSearch{Name: "小红"}).In(text, false, func(name string) bool { lookups++; return isTestNickname(name) })
+		(&MentionSearch{Nick: "小红"}).In(text, false, func(name string) bool { lookups++; return isTestNickname(name) })
 		if lookups == 0 || lookups > maxLookups {
 			t.Errorf("%d names were asked for", lookups)
 		}
@@ -117,7 +117,7 @@ func TestMentionSearchLimitsNumberOfNicknameLookups(t *testing.T) {
 
 func TestMentionSearchMissesNothingAfterBudgetIsExhausted(t *testing.T) {
 	for _, text := range []string{"小红帽你好", strings.Repeat("`小红` ", 1_000)} {
-		s, lookups := MentionSearch{Name: "小红"}, 0
+		s, lookups := MentionSearch{Nick: "小红"}, 0
 		in := func(text string) bool {
 			return s.In(text, false, func(name string) bool { lookups++; return isTestNickname(name) })
 		}
@@ -135,7 +135,7 @@ func TestMentionSearchMissesNothingAfterBudgetIsExhausted(t *testing.T) {
 
 func TestBackticksDoNotHideMentionInVerbatimText(t *testing.T) {
 	for _, verbatim := range []bool{false, true} {
-		if got := (&MentionSearch{Name: "bob"}).In("no target `all'. bob, check `Makefile'", verbatim, nil); got != verbatim {
+		if got := (&MentionSearch{Nick: "bob"}).In("no target `all'. bob, check `Makefile'", verbatim, nil); got != verbatim {
 			t.Errorf("verbatim %v: %v", verbatim, got)
 		}
 	}
@@ -147,14 +147,14 @@ func TestKeywordsMatchOnlyWholeWords(t *testing.T) {
 		"`deploy`": true, "https://x.example/deploy": true, "job=deploy:9100": true, "pre-deploy_x": true, "#déploy": true,
 		"redeployed": false, "deploy2": false, "`bob`": false, "`rob`": false, "сбойка": false, "": false,
 	} {
-		if s := (MentionSearch{Name: "bob", OtherNames: "rob", Keywords: "deploy 发佈 сбой c++"}); s.In(text, false, nil) != want {
+		if s := (MentionSearch{Nick: "bob", OtherNicks: "rob", Keywords: "deploy 发佈 сбой c++"}); s.In(text, false, nil) != want {
 			t.Errorf("%q: want %v", text, want)
 		}
 	}
 }
 
 func TestPartialKeywordMatchesDoNotConsumeSearchBudget(t *testing.T) {
-	s, text := MentionSearch{Name: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
+	s, text := MentionSearch{Nick: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
 	for range 2 * maxExaminedBytes / len(text) {
 		if s.In(text, false, nil) {
 			t.Fatal("it counts")

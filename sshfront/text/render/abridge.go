@@ -28,7 +28,7 @@ func Abridged(dst []byte, style *Style, s Said, mark byte, own bool, footer func
 	if !ok {
 		lines = markup.PlainLines(text)
 	}
-	heading := startMessage(s.appendQuote(nil, st), st, s.Clock, mark, s.Name, s.color(), own)
+	heading := startMessage(s.appendQuote(nil, st), st, s.Clock, mark, s.Nick, s.color(), own)
 	heading.startText(text, lines)
 	layOut := func(lines []markup.Line) []screenRow {
 		w := heading
@@ -69,7 +69,7 @@ func (st Style) linesUpToMatch(lines []markup.Line, mentioned bool) []markup.Lin
 		}
 	}
 	if at < 0 && mentioned {
-		search := match.MentionSearch{Name: st.Name, Keywords: st.Keywords}
+		search := match.MentionSearch{Nick: st.Nick, Keywords: st.Keywords}
 		for at = range search.All(text, false, nil) {
 			break
 		}

@@ -23,7 +23,7 @@ func TestAbridgedMessagesMatchGolden(t *testing.T) {
 			{Text: "`" + strings.Repeat("x", 600) + "full" + strings.Repeat("y", 600) + "`"},
 			{Text: strings.Repeat("我们升级了集群，", 60)},
 		} {
-			s.Clock, s.Name = "10:30", "bob"
+			s.Clock, s.Nick = "10:30", "bob"
 			drawn = Abridged(drawn, &st, s, ' ', false, hiddenRowsFooter)
 		}
 		compareGolden(t, fmt.Sprint("abridged-", width), drawn)
@@ -38,7 +38,7 @@ func TestAbridgedMessageShowsMatchAndSavesRows(t *testing.T) {
 			return strings.Join(rapid.SliceOfN(rapid.SampledFrom(parts), 8, 60).Draw(t, "parts"), "")
 		}
 		st := Style{Width: rapid.IntRange(2, 100).Draw(t, "width"), Color: rapid.Bool().Draw(t, "color"), Reader: reader, Words: []string{"q"}}
-		s := Said{Clock: "10:30", Name: "bob", Text: filler() + "Q" + filler(), Note: "[1]"}
+		s := Said{Clock: "10:30", Nick: "bob", Text: filler() + "Q" + filler(), Note: "[1]"}
 		whole, got := s.draw(nil, &st, ' ', false), Abridged(nil, &st, s, ' ', false, hiddenRowsFooter)
 		if st.Width < 20 { // The footer wraps.
 			return

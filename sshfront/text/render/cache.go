@@ -33,7 +33,7 @@ func NewCache() *Cache {
 // Said holds the content of a chat message, which is the same for all users who view it.
 type Said struct {
 	Clock string
-	Name  string
+	Nick  string
 	By    string // the author's identity, which determines the colour of the name
 	Bare  bool   // the name is shown without colour
 	Text  string
@@ -92,7 +92,7 @@ func (c *Cache) Message(dst []byte, st *Style, s Said, mark byte, own bool) []by
 
 func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 	style := s.textStyle(st)
-	return Message(s.appendQuote(dst, style), style, s.Clock, mark, s.Name, s.color(), s.Text, s.Note, own)
+	return Message(s.appendQuote(dst, style), style, s.Clock, mark, s.Nick, s.color(), s.Text, s.Note, own)
 }
 
 func (s *Said) color() int {

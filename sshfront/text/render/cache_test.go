@@ -68,7 +68,7 @@ func randomStyle(t *testing.T, r *rand.Rand) (st Style) {
 func randomMessage(r *rand.Rand) Said {
 	pick := func(of ...string) string { return of[r.IntN(len(of))] }
 	return Said{
-		Clock: pick("", "10:33", "10:33:07", "Tue 10:33"), Name: pick("bob", "#ops bob", "[bob]", "爱丽丝", "*"),
+		Clock: pick("", "10:33", "10:33:07", "Tue 10:33"), Nick: pick("bob", "#ops bob", "[bob]", "爱丽丝", "*"),
 		By: pick("", "SHA256:a", "SHA256:b"), Bare: r.IntN(3) == 0,
 		Text: pick("", "the **disk** is :tada: full", "@alice so: is the disk?", "a\nb", "`alice` 你好", strings.Repeat("disk ", 20), "```go\nvar disk int\n```"),
 		Note: pick("", "", "(edited)", "(so)"),
@@ -149,7 +149,7 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 // The cache stores only messages that look the same to many users, and has a maximum size.
 func TestCacheIsBounded(t *testing.T) {
 	c := NewCache()
-	st := Style{Width: 80, Color: true, Name: "alice"}
+	st := Style{Width: 80, Color: true, Nick: "alice"}
 	kept := func() (n, size int) {
 		for i := range c.drawn.sets {
 			for j := range c.drawn.sets[i].slots {
@@ -184,7 +184,7 @@ func TestCacheIsBounded(t *testing.T) {
 func TestCachedMessageAllocatesNothing(t *testing.T) {
 	c := NewCache()
 	st := Style{Width: 80, Color: true, Reader: reader, Zone: time.FixedZone("E", 3600)}
-	s := Said{Clock: "10:33", Name: "bob", By: "SHA256:a", Text: "the **disk** is full"}
+	s := Said{Clock: "10:33", Nick: "bob", By: "SHA256:a", Text: "the **disk** is full"}
 	dst := make([]byte, 0, 1<<10)
 	if n := testing.AllocsPerRun(100, func() {
 		dst = c.Message(dst[:0], &st, s, ' ', false)
@@ -197,7 +197,7 @@ func TestCachedMessageAllocatesNothing(t *testing.T) {
 func BenchmarkCachedMessage(b *testing.B) {
 	c := NewCache()
 	st := Style{Width: 80, Color: true, CRLF: true, Reader: reader}
-	s := Said{Clock: "10:33", Name: "bob", By: "SHA256:l/ZKt1bfPs9lxmCAvN8ON2zJI+b6pkRK6KzAjET6dk8", Text: "the backup finished at four, all green"}
+	s := Said{Clock: "10:33", Nick: "bob", By: "SHA256:l/ZKt1bfPs9lxmCAvN8ON2zJI+b6pkRK6KzAjET6dk8", Text: "the backup finished at four, all green"}
 	dst := make([]byte, 0, 4<<10)
 	b.ReportAllocs()
 	for b.Loop() {

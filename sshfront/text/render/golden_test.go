@@ -44,7 +44,7 @@ func TestConversationMatchesGoldenInAllThemesAndWidths(t *testing.T) {
 	}
 	for styleName, st := range styles {
 		for _, width := range []int{80, 60, 40, 0} {
-			st.Width, st.Reader, st.Name = width, reader, "alice"
+			st.Width, st.Reader, st.Nick = width, reader, "alice"
 			name := fmt.Sprintf("%s-%d", styleName, width)
 			if width == 0 {
 				if st.Color {

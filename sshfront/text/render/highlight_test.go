@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyMentionsAreBold(t *testing.T) {
-	st := Style{Width: 80, Color: true, Name: "bob"}
+	st := Style{Width: 80, Color: true, Nick: "bob"}
 	got := string(Message(nil, st, "", '>', "alice", -1, "请bob看 https://x.example/bob", "", false))
 	if want := "请\x1b[1mbob\x1b[m看 https://x.example/bob\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("%q, want %q", got, want)

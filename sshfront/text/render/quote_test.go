@@ -8,7 +8,7 @@ import (
 
 func TestQuoteTakesOneRowAtEveryWidth(t *testing.T) {
 	for _, name := range []string{"alice", "#a-room-with-a-long-name a-long-name"} {
-		msg := Said{Clock: "10:40", Name: name, Text: "yes", QuoteBy: "carol", Quote: "\x1b[2J发布\n10:41 -- " + strings.Repeat("on Friday ", 20)}
+		msg := Said{Clock: "10:40", Nick: name, Text: "yes", QuoteBy: "carol", Quote: "\x1b[2J发布\n10:41 -- " + strings.Repeat("on Friday ", 20)}
 		for width := 2; width <= 120; width++ {
 			st := Style{Width: width}
 			out := string(NewCache().Message(nil, &st, msg, ' ', false))
@@ -23,7 +23,7 @@ func TestQuoteTakesOneRowAtEveryWidth(t *testing.T) {
 
 func TestMessageCannotImitateReplyQuoteEvenIfColoursAreOff(t *testing.T) {
 	column := func(st Style, s Said) int {
-		s.Clock, s.Name = st.Stamp(time.Time{}, time.Time{}), "alice"
+		s.Clock, s.Nick = st.Stamp(time.Time{}, time.Time{}), "alice"
 		before, _, _ := strings.Cut(string(NewCache().Message(nil, &st, s, ' ', false)), QuoteSign)
 		return len(before) - strings.LastIndexByte(before, '\n')
 	}
@@ -36,7 +36,7 @@ func TestMessageCannotImitateReplyQuoteEvenIfColoursAreOff(t *testing.T) {
 
 func TestCacheDistinguishesRepliesByQuote(t *testing.T) {
 	c, st := NewCache(), Style{Width: 80}
-	msg := Said{Clock: "10:40", Name: "alice", Text: "yes", QuoteBy: "carol", Quote: "Friday?"}
+	msg := Said{Clock: "10:40", Nick: "alice", Text: "yes", QuoteBy: "carol", Quote: "Friday?"}
 	if got, want := string(c.Message(nil, &st, msg, ' ', false)), "10:40        ↳  carol: Friday?\n10:40    alice  yes\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

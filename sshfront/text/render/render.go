@@ -44,7 +44,7 @@ type Style struct {
 	Stamps     Stamps         // the timestamp format; defaults to StampsOn
 	NoMarkdown bool           // markup gets no style
 	NoEmoji    bool           // emoji shortcodes are shown as typed
-	Name       string         // the user's nickname, shown in bold where it is mentioned
+	Nick       string         // the user's nickname, shown in bold where it is mentioned
 	Keywords   string         // the user's space-separated keywords, shown in bold
 	Words      []string       // search words, shown in bold even inside longer words
 	Reader     *markup.Reader // parses message markup; if nil, messages are shown as typed
@@ -161,7 +161,7 @@ func (st Style) Excerpt(text string, cells int) string {
 // styling.
 func (st Style) markupLines(text string, mentioned bool) ([]markup.Line, bool) {
 	mode := markup.Mode{AsTyped: st.NoMarkdown, Emoji: !st.NoEmoji}
-	highlight := st.Color && ((mentioned && st.Name != "") || len(st.Words) > 0)
+	highlight := st.Color && ((mentioned && st.Nick != "") || len(st.Words) > 0)
 	var lines []markup.Line
 	switch {
 	case st.Width > 0 && st.Reader != nil && markup.May(text, mode):
@@ -176,7 +176,7 @@ func (st Style) markupLines(text string, mentioned bool) ([]markup.Line, bool) {
 	}
 	var search match.MentionSearch
 	if mentioned {
-		search.Name, search.Keywords = st.Name, st.Keywords
+		search.Nick, search.Keywords = st.Nick, st.Keywords
 	}
 	return highlightMatches(lines, search, st.Words), true
 }

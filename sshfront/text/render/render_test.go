@@ -285,7 +285,7 @@ func benchmarkMessage(b *testing.B, text, name string) {
 	if name != "" {
 		mark = '>'
 	}
-	st := Style{Width: 80, Color: true, CRLF: true, Name: name, Reader: markup.NewReader(time.Now)}
+	st := Style{Width: 80, Color: true, CRLF: true, Nick: name, Reader: markup.NewReader(time.Now)}
 	dst := make([]byte, 0, 512)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -303,14 +303,14 @@ func BenchmarkMentions(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				(&match.MentionSearch{Name: name}).In(text, false, nil)
+				(&match.MentionSearch{Nick: name}).In(text, false, nil)
 			}
 		})
 	}
 }
 
 func TestSearchTermIsHighlightedInsideWordsButNicknameIsNot(t *testing.T) {
-	st := Style{Width: 80, Color: true, Theme: Mono, Name: "al", Words: []string{"RESTORE", "test", "tests"}}
+	st := Style{Width: 80, Color: true, Theme: Mono, Nick: "al", Words: []string{"RESTORE", "test", "tests"}}
 	got := string(Message(nil, st, "", '>', "bob", -1, "al: restored also the testset", "", false))
 	if want := "\x1b[1mal\x1b[m: \x1b[1mrestore\x1b[md also the \x1b[1mtests\x1b[met"; !strings.Contains(got, want) {
 		t.Errorf("%q, want %q", got, want)

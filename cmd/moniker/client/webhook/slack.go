@@ -278,7 +278,7 @@ func (r *renderer) renderBlock(b object, depth int) string {
 func escapeHereMentions(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if search := (match.MentionSearch{Name: "here", NeedsSign: true}); search.In(line, true, nil) {
+		if search := (match.MentionSearch{Nick: "here", NeedsSign: true}); search.In(line, true, nil) {
 			lines[i] = atHere.ReplaceAllString(line, "$1 $2")
 		}
 	}

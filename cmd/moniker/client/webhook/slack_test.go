@@ -97,7 +97,7 @@ func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 	neighbours := []string{"", "a", "7", "-a", ".a", "_", "磁盘", "http://a/", "<http://a>", "a.org/", "@a.org", ":/a", "'t", ":x:", "<!here>", "`"}
 	for _, before := range neighbours {
 		for _, after := range neighbours {
-			search := match.MentionSearch{Name: "here", NeedsSign: true}
+			search := match.MentionSearch{Nick: "here", NeedsSign: true}
 			if got := renderSlackText(t, before+"<!channel>"+after); !search.In(got, true, nil) {
 				t.Errorf("%q does not alert the room", got)
 			}

@@ -57,7 +57,7 @@ func TestSupplementFollowsUnchangedMainText(t *testing.T) {
 func TestUsernameMentionsNoUser(t *testing.T) {
 	for _, name := range []string{"@all", "@here", "@channel", "<!here>", "alice", "＠alice", "CI (Alice Smith)", "a:\nalice", "小青"} {
 		got, _ := readBody(fmt.Sprintf(`{"text":"x","link_names":true,"username":%q}`, name), "")
-		search := match.MentionSearch{Name: "alice", OtherNames: "all here channel 小青"}
+		search := match.MentionSearch{Nick: "alice", OtherNicks: "all here channel 小青"}
 		if !strings.HasPrefix(got, "x\n[from/") || search.In(got, true, func(nick string) bool { return nick == "alice" }) {
 			t.Errorf("%q: got %q", name, got)
 		}
