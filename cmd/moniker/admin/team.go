@@ -73,7 +73,7 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 	var keys []pubkey.Key
 	for _, user := range users {
 		for _, reason := range user.Skipped {
-			c.warnOfSkippedLine(fmt.Sprintf("Line %d (%s)", reason.Line, user.Name.Display), reason)
+			c.warnOfSkippedLine(fmt.Sprintf("Line %d (%s)", reason.Line, user.Nick.Display), reason)
 		}
 		for i, k := range user.Keys {
 			user.Keys[i].Comment = truncateBytes(k.Comment, fsm.MaxNote)
@@ -147,7 +147,7 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team
 func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
 	r := teamResult{users: users, leftOut: plan.LeftOut}
 	var err error
-	for _, group := range [][]team.Change{plan.Names, plan.Additions} {
+	for _, group := range [][]team.Change{plan.Nicks, plan.Additions} {
 		// an account gains nothing more after a refusal
 		group = slices.DeleteFunc(group, func(change team.Change) bool { return r.isInDoubt(change.Nick) })
 		err = c.proposeTeamChanges(ctx, &r, group)

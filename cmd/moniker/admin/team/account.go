@@ -52,7 +52,7 @@ func findAccounts(s *fsm.State, users []*User) []account {
 
 // newAccount returns a user's account without its identity. uses counts the nicknames that list each key.
 func newAccount(s *fsm.State, user *User, uses map[id.Fingerprint]int) account {
-	a := account{name: lease.Nick(user.Name), hasSkippedLine: len(user.Skipped) > 0}
+	a := account{name: lease.Nick(user.Nick), hasSkippedLine: len(user.Skipped) > 0}
 	for _, k := range user.Keys {
 		// A copy of a member's key must not lock the member out. A principal may have passed to the other user.
 		owner, _ := s.Keys().Who(k.Print)

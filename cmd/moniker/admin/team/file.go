@@ -15,7 +15,7 @@ import (
 
 // User is a nickname from the team file together with its usable keys, without duplicates.
 type User struct {
-	Name    nick.Nickname
+	Nick    nick.Nickname
 	Keys    []pubkey.NamedKey // may be empty
 	Skipped []*pubkey.Error   // the lines that are understood, but can admit nobody
 }
@@ -123,10 +123,10 @@ func (f *fileParser) findOrAddUser(typed string) (*User, *pubkey.Error) {
 	if user := f.byName[name.Key]; user != nil {
 		return user, nil
 	}
-	user := &User{Name: name}
+	user := &User{Nick: name}
 	for _, skeleton := range name.Skeletons {
 		if other := f.bySkeleton[skeleton]; other != nil && other != user {
-			return nil, &pubkey.Error{What: fmt.Sprintf("the nickname %s looks like %s", name.Display, other.Name.Display),
+			return nil, &pubkey.Error{What: fmt.Sprintf("the nickname %s looks like %s", name.Display, other.Nick.Display),
 				Do: "Spell one user's nickname alike on each line, and give another user another nickname."}
 		}
 		f.bySkeleton[skeleton] = user

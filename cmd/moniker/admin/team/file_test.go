@@ -56,7 +56,7 @@ func describeParsed(users []*User, err error) string {
 	for _, k := range last.Keys {
 		principals = append(principals, k.Principal)
 	}
-	return fmt.Sprintf("%s keys %q skipped %v", last.Name.Display, principals, last.Skipped)
+	return fmt.Sprintf("%s keys %q skipped %v", last.Nick.Display, principals, last.Skipped)
 }
 
 func TestParseAcceptsSkipsOrRefusesLine(t *testing.T) {
@@ -97,7 +97,7 @@ func FuzzParseTeamFile(f *testing.F) {
 		for _, user := range users {
 			seen := map[id.Fingerprint]bool{}
 			if len(user.Keys)+len(user.Skipped) == 0 {
-				t.Errorf("%s has no line", user.Name.Display)
+				t.Errorf("%s has no line", user.Nick.Display)
 			}
 			for _, k := range user.Keys {
 				if k.Check() != nil || seen[k.Print] {

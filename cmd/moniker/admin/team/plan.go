@@ -44,7 +44,7 @@ type Plan struct {
 	// The four groups must be applied in this order. The changes within a group can be applied in any order.
 	// Removals is a forecast that assumes that all other changes succeed. To apply it, call the function Removals.
 	// Enforcement closes an open server or opens a restored server, and must wait until the list of keys is right.
-	Names, Additions, Removals, Enforcement []Change
+	Nicks, Additions, Removals, Enforcement []Change
 
 	Lockout  Lockout
 	Doubts   []Doubt  // the accounts that gain nothing, in the order of the file
@@ -54,7 +54,7 @@ type Plan struct {
 
 // Changes returns all changes in the order in which they are applied.
 func (p Plan) Changes() []Change {
-	return slices.Concat(p.Names, p.Additions, p.Removals, p.Enforcement)
+	return slices.Concat(p.Nicks, p.Additions, p.Removals, p.Enforcement)
 }
 
 // Caller is the operator who runs the command.
@@ -72,7 +72,7 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) Plan {
 	confirmed := map[string]bool{}
 	for _, typed := range caller.Confirmed {
 		name, err := nick.Parse(typed)
-		if err != nil || !slices.ContainsFunc(users, func(u *User) bool { return u.Name.Key == name.Key }) {
+		if err != nil || !slices.ContainsFunc(users, func(u *User) bool { return u.Nick.Key == name.Key }) {
 			p.warnf("%q is not a nickname in the file, so it cannot be confirmed.", typed)
 			continue
 		}
@@ -216,7 +216,7 @@ func (p *planner) planNickChanges(a account) {
 		change.Commands = []fsm.Command{fsm.Allow{Identity: a.identity, Note: a.firstKeyNote(), By: p.caller.Identity}}
 	}
 	change.Commands = append(change.Commands, fsm.JoinTeam{Nick: a.name, Owner: a.identity, By: p.caller.Identity})
-	p.Names = append(p.Names, change)
+	p.Nicks = append(p.Nicks, change)
 }
 
 func (p *planner) planKeyChanges(a account) {

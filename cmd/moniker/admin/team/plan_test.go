@@ -84,7 +84,7 @@ func (c testCluster) parseSync(line string) (users []*User, caller Caller) {
 	for i, word := range strings.Fields(line) {
 		switch name, letters, isUser := strings.Cut(word, ":"); {
 		case isUser:
-			user := &User{Name: c.nick(name)}
+			user := &User{Nick: c.nick(name)}
 			for _, letter := range letters {
 				key := pubkey.Key{Print: testKey(letter)}
 				if letter == 'p' {
@@ -120,7 +120,7 @@ func (c testCluster) sync(line string) Plan {
 	for _, name := range members {
 		couldLogIn[name.Owner] = !c.State.Unlisted(name.Owner)
 	}
-	c.apply(slices.Concat(plan.Names, plan.Additions))
+	c.apply(slices.Concat(plan.Nicks, plan.Additions))
 	if removals := Removals(c.State, users, caller); !reflect.DeepEqual(removals, plan.Removals) {
 		c.t.Fatalf("%s: the removals are %v, and the forecast was %v", line, removals, plan.Removals)
 	}
@@ -139,7 +139,7 @@ func (c testCluster) sync(line string) Plan {
 	listedFor := map[id.Fingerprint][]string{}
 	keyless := map[string]bool{}
 	for _, user := range users {
-		keyless[user.Name.Display] = len(user.Keys) == 0
+		keyless[user.Nick.Display] = len(user.Keys) == 0
 		for _, k := range user.Keys {
 			listedFor[k.Print] = append(listedFor[k.Print], k.Nick)
 		}
