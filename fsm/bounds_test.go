@@ -476,7 +476,7 @@ func TestUserWithManyConversationsIsEvictedIncrementally(t *testing.T) {
 	const who = id.Identity("SHA256:00") // the least recently seen user
 	for i := range 2 * maxEvictedUsers * maxEvictedRows {
 		place := room.Conversation(who, id.Identity(fmt.Sprintf("SHA256:x%05d", i)))
-		st.s.rooms.ReadTo(&st.s.turn, room.Read{Participant: participant(place, who), At: id.Event{Index: 1}})
+		st.s.rooms.AdvanceReadPosition(&st.s.turn, room.Read{Participant: participant(place, who), At: id.Event{Index: 1}})
 	}
 	st.mustApply(inc, SetSetting{setting.LimitPeople, 10, ""})
 	for ticks := 1; ; ticks++ {

@@ -225,7 +225,7 @@ func (t *tx) replaceMessage(m history.Message, e turn.Event) id.Event {
 func (t *tx) initReadPosition(who id.Identity, place string, at id.Event) {
 	seat := room.Participant{Place: place, Who: who}
 	if t.rooms.ReadAt(seat).IsZero() {
-		t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: id.Event{Index: at.Index, Sub: at.Sub - 1}})
+		t.rooms.AdvanceReadPosition(t.Turn, room.Read{Participant: seat, At: id.Event{Index: at.Index, Sub: at.Sub - 1}})
 	}
 }
 

@@ -37,7 +37,7 @@ func (t *tx) applyReadPositions(inc id.Incarnation, ps []Position) {
 		if !ok || p.At.Index >= t.Index || !t.Advances(s.Identity, p) {
 			continue
 		}
-		t.rooms.ReadTo(t.Turn, room.Read{Participant: room.Participant{Place: p.Place, Who: s.Identity}, At: p.At})
+		t.rooms.AdvanceReadPosition(t.Turn, room.Read{Participant: room.Participant{Place: p.Place, Who: s.Identity}, At: p.At})
 		if s.ID != last {
 			last = s.ID
 			t.markOtherTerminalsBehind(s)

@@ -124,7 +124,7 @@ func TestDirectMessagePermissionSurvivesHistoryEviction(t *testing.T) {
 	hana, ci := u[0], u[1]
 	hana.mustApply(SetOwn{Name: profile.Private, Value: profile.Known})
 	place, asked := room.Conversation(hana.who, ci.who), hana.mustApply(Post{To: "ci", Text: "send me the failures"}).Event
-	st.s.rooms.ReadTo(&st.s.turn, room.Read{Participant: participant(place, hana.who), At: asked})
+	st.s.rooms.AdvanceReadPosition(&st.s.turn, room.Read{Participant: participant(place, hana.who), At: asked})
 	for st.s.History().After(place, id.Event{})[0].ID == asked {
 		ci.mustApply(Post{To: "hana", Text: strings.Repeat("x", 2_000)})
 	}

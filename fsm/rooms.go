@@ -127,7 +127,7 @@ func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) 
 	if t.wasLastRoomOperator(seat.Place, seat.Who) {
 		t.rooms.SetOperator(t.Turn, seat, true, nick, room.Actor{})
 	}
-	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})
+	t.rooms.AdvanceReadPosition(t.Turn, room.Read{Participant: seat, At: at})
 	return at
 }
 

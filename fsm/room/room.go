@@ -407,8 +407,8 @@ func (t *Table) ReadAt(s Participant) id.Event {
 	return r.At
 }
 
-// ReadTo advances a read position. It ignores a position that is older than the stored position.
-func (t *Table) ReadTo(tn *turn.Turn, r Read) {
+// AdvanceReadPosition advances a read position. It ignores a position that is older than the stored position.
+func (t *Table) AdvanceReadPosition(tn *turn.Turn, r Read) {
 	old, _ := t.reads.Get(r.Participant)
 	if !r.At.After(old.At) {
 		return

@@ -125,7 +125,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 				}
 			case in:
 				at := id.Event{Index: id.Index(rapid.IntRange(1, n+1).Draw(rt, "at"))}
-				tab.ReadTo(&turn.Turn{}, Read{Participant: s, At: at})
+				tab.AdvanceReadPosition(&turn.Turn{}, Read{Participant: s, At: at})
 				if at.After(want[s]) {
 					want[s] = at
 				}

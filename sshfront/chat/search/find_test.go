@@ -27,7 +27,7 @@ func (s *searchFixture) postDirectMessage(from, to id.Identity, text string) str
 	m := history.Message{ID: s.last, Wall: id.Wall(s.last.Index), From: from, To: to, Text: text}
 	place, tn := room.Conversation(from, to), new(turn.Turn)
 	s.st.History().Append(tn, place, m, history.Limits{PlaceMessages: 1e6, AllMessages: 1e6})
-	s.st.Rooms().ReadTo(tn, room.Read{Participant: room.Participant{Place: place, Who: to}, At: s.last})
+	s.st.Rooms().AdvanceReadPosition(tn, room.Read{Participant: room.Participant{Place: place, Who: to}, At: s.last})
 	return place
 }
 
