@@ -37,7 +37,7 @@ func (o *observer) checkPushTopics(t *observedEntry) {
 		case mayEnd, deleted, !known:
 		case now.PushTopic != topic && (o.previous.level >= 7 || !lostKey):
 			o.recordViolation(acked, "%s has the push topic %q, and was told %q", who, now.PushTopic, topic)
-		case now.PushTopic == topic && lostKey && !now.PushExposed:
+		case now.PushTopic == topic && lostKey && !now.PushTopicExposed:
 			o.recordViolation(fenced, "%s has lost a key, and the push topic is not exposed", who)
 		}
 	}

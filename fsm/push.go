@@ -52,7 +52,7 @@ func (c SetPush) run(t *tx) Answer {
 		return refuse(NotAllowed)
 	case t.isUserDataFull():
 		return refuse(Full)
-	case t.profiles.Of(s.Identity).PushExposed:
+	case t.profiles.Of(s.Identity).PushTopicExposed:
 		t.profiles.SetPush(t.Turn, s.Identity, c.Value, c.Topic)
 	default:
 		t.profiles.SetPush(t.Turn, s.Identity, c.Value, cmp.Or(t.profiles.Of(s.Identity).PushTopic, c.Topic))
@@ -68,8 +68,8 @@ func (t *tx) distrustPushTopic(who id.Identity) {
 	switch prefs := t.profiles.Of(who); {
 	case t.meta.level < 6:
 		t.revokePushTopic(who)
-	case prefs.PushTopic != "" && !prefs.PushExposed:
-		t.profiles.SetPushExposed(t.Turn, who, true)
+	case prefs.PushTopic != "" && !prefs.PushTopicExposed:
+		t.profiles.SetPushTopicExposed(t.Turn, who, true)
 		t.Emit(turn.Event{Kind: turn.ProfileChanged, Identity: who, Key: string(profile.Push), Text: prefs.Get(profile.Push)})
 	}
 }

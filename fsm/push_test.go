@@ -99,7 +99,7 @@ func TestPushTopicOutlivesKeyAndFromLevel7Lockout(t *testing.T) {
 			}
 			st.reloadFromSnapshot()
 			kept := level >= c.keptFrom
-			if got := st.s.Profiles().Of(alice); (got.PushTopic == "first") != kept || got.PushExposed != kept || !kept && got.PushTopic != "" {
+			if got := st.s.Profiles().Of(alice); (got.PushTopic == "first") != kept || got.PushTopicExposed != kept || !kept && got.PushTopic != "" {
 				t.Errorf("at level %d, after %#v: %+v", level, c.losses, got)
 			}
 			if !kept {

@@ -134,7 +134,7 @@ func TestRetiredOrDisownedKeyLosesAllAccess(t *testing.T) {
 		st := newHarnessWithPhone(t, 6)
 		st.mustApply(upgradedIncA, c)
 		st.reloadFromSnapshot()
-		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || !st.s.Profiles().Of(alice).PushExposed || st.s.Keys().Codes() > 0 {
+		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || !st.s.Profiles().Of(alice).PushTopicExposed || st.s.Keys().Codes() > 0 {
 			t.Errorf("%T has left a session, a listing, a trusted push topic or a code", c)
 		}
 		st.wantRefused(upgradedIncA, c, NotThere)

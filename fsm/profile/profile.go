@@ -35,9 +35,9 @@ type Row struct {
 	// PushTopic is the secret ntfy topic of a user who has push on. It is not among the Values, so that no list or export
 	// of preferences shows it. It requires feature level 5.
 	PushTopic string
-	// PushExposed means that a key was removed while the user had this topic, so a thief may know it. It requires
+	// PushTopicExposed means that a key was removed while the user had this topic, so a thief may know it. It requires
 	// feature level 6.
-	PushExposed bool
+	PushTopicExposed bool
 }
 
 // Key returns the identity.
@@ -236,7 +236,7 @@ func (t *Table) Parts() []table.Part {
 		}),
 		table.ColumnPart(table.QuietRooms, t.rows, (*Row).serializeQuietRooms, nil),
 		table.ColumnPart(table.PushTopics, t.rows, (*Row).serializePushTopic, nil),
-		table.ColumnPart(table.ExposedPushTopics, t.rows, (*Row).serializePushExposed, nil),
+		table.ColumnPart(table.ExposedPushTopics, t.rows, (*Row).serializePushTopicExposed, nil),
 	}
 }
 
@@ -258,7 +258,7 @@ func (t *Table) Check() error {
 		if r.PushTopic != "" && r.Get(Push) == Off {
 			return fmt.Errorf("profile: %s has a topic and push off", r.ID)
 		}
-		if r.PushExposed && r.PushTopic == "" {
+		if r.PushTopicExposed && r.PushTopic == "" {
 			return fmt.Errorf("profile: %s has no topic that could be exposed", r.ID)
 		}
 		for i, q := range r.Quiet {

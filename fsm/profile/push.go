@@ -9,13 +9,13 @@ import (
 
 func (r *Row) serializePushTopic(x *wire.Coder) { wire.String(x, &r.PushTopic, MaxValue) }
 
-func (r *Row) serializePushExposed(x *wire.Coder) { x.Bool(&r.PushExposed) }
+func (r *Row) serializePushTopicExposed(x *wire.Coder) { x.Bool(&r.PushTopicExposed) }
 
 // SetPush stores an identity's "push" preference and topic. The topic must be empty if the value is empty, and must not
 // be an exposed one.
 func (t *Table) SetPush(tn *turn.Turn, who id.Identity, value, topic string) {
-	if t.Of(who).PushExposed {
-		t.SetPushExposed(tn, who, false)
+	if t.Of(who).PushTopicExposed {
+		t.SetPushTopicExposed(tn, who, false)
 	}
 	t.Set(tn, who, Value{Push, value})
 	r := t.Of(who)
@@ -24,10 +24,10 @@ func (t *Table) SetPush(tn *turn.Turn, who id.Identity, value, topic string) {
 	r.serializePushTopic(tn.Journal.Put(table.PushTopics))
 }
 
-// SetPushExposed sets Row.PushExposed for an identity that has a topic.
-func (t *Table) SetPushExposed(tn *turn.Turn, who id.Identity, exposed bool) {
+// SetPushTopicExposed sets Row.PushTopicExposed for an identity that has a topic.
+func (t *Table) SetPushTopicExposed(tn *turn.Turn, who id.Identity, exposed bool) {
 	r := t.Of(who)
-	r.PushExposed = exposed
+	r.PushTopicExposed = exposed
 	t.put(tn, r)
-	r.serializePushExposed(tn.Journal.Put(table.ExposedPushTopics))
+	r.serializePushTopicExposed(tn.Journal.Put(table.ExposedPushTopics))
 }

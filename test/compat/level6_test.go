@@ -65,8 +65,8 @@ func checkLevel6Topics(t *testing.T, r release, s *fsm.State, prefix string) {
 	accounts := readListing(t, r.dataPath("accounts.txt"))
 	for user, exposed := range map[string]bool{prefix + "-holder": true, prefix + "-chief": false} {
 		got, topic := s.Profiles().Of(id.Identity(fingerprint(user))), accounts["topic of "+user]
-		if got.PushTopic != topic || got.PushExposed != exposed {
-			t.Errorf("%s has the topic %q, exposed: %t, want %q and %t", user, got.PushTopic, got.PushExposed, topic, exposed)
+		if got.PushTopic != topic || got.PushTopicExposed != exposed {
+			t.Errorf("%s has the topic %q, exposed: %t, want %q and %t", user, got.PushTopic, got.PushTopicExposed, topic, exposed)
 		}
 	}
 }

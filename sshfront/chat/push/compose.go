@@ -64,8 +64,8 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 	}
 	n.isCall = rows[0].Call
 	l := lang.Choose(prefs.Get(profile.Lang), nil)
-	if prefs.PushExposed {
-		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.PushExposed(l, prefs)
+	if prefs.PushTopicExposed {
+		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.ExposedPushTopicNotice(l, prefs)
 		return n, true
 	}
 	lines, more := selectLines(rows, func(row archival.Row) string {

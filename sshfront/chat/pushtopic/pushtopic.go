@@ -64,7 +64,7 @@ func StateOf(prefs profile.Row, server string) State {
 		return Revoked
 	case isTagged && server != "" && tag != tagOf(server):
 		return Foreign
-	case prefs.PushExposed:
+	case prefs.PushTopicExposed:
 		return Exposed
 	}
 	return Valid

@@ -61,7 +61,7 @@ func TestWhoHasPush(t *testing.T) {
 		"revoked":                 {"", false, server, Revoked, false},
 		"no server":               {New(server), false, "", Valid, false},
 	} {
-		prefs := profile.Row{Values: []profile.Value{{Name: profile.Push, Text: profile.On}}, PushTopic: c.topic, PushExposed: c.exposed}
+		prefs := profile.Row{Values: []profile.Value{{Name: profile.Push, Text: profile.On}}, PushTopic: c.topic, PushTopicExposed: c.exposed}
 		if state, has := StateOf(prefs, c.server), HasPush(prefs, c.server); state != c.state || has != c.hasPush {
 			t.Errorf("%s: the state is %d, and HasPush returns %t", name, state, has)
 		}

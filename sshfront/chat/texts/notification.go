@@ -46,13 +46,13 @@ func PushRenewal(l lang.Lang, prefs profile.Row, server, node string) string {
 	case pushtopic.Foreign: // The notice names the node, because an operator may have given only that node another server.
 		return l.Text("Your phone may not ring, because your push address is for an ntfy server that %s does not use. For a new address: /set push %s", node, value)
 	case pushtopic.Exposed:
-		return PushExposed(l, prefs)
+		return ExposedPushTopicNotice(l, prefs)
 	}
 	return ""
 }
 
-// PushExposed returns the notice for a user whose push topic a thief may know.
-func PushExposed(l lang.Lang, prefs profile.Row) string {
+// ExposedPushTopicNotice returns the notice for a user whose push topic a thief may know.
+func ExposedPushTopicNotice(l lang.Lang, prefs profile.Row) string {
 	return l.Text("Pushes show no details, because a key of yours was removed. For a new address: /set push %s", prefs.Get(profile.Push))
 }
 
