@@ -60,7 +60,7 @@ func (f *Follower) Next() (u Update, more bool, err error) {
 			return Update{Events: batch.Events}, more, nil
 		}
 		u.Lost, f.skipped = batch.Lost, true
-		f.catchUp(batch.After, AllMessages)
+		f.catchUp(batch.LastBeforeLoss, AllMessages)
 	}
 	u.IsHistory, u.Skipped = true, f.skipped
 	f.skipped = false

@@ -72,9 +72,9 @@ type Batch struct {
 	// Lost is the number of events that are missing before this batch, because the reader fell behind the feed or its
 	// node installed a snapshot. Most of them may have been for other users. A Backlog can recover the lost messages
 	// that are still retained.
-	Lost  int
-	After id.Event // the last event before the lost ones
-	Until id.Event // the first event after the lost ones; zero if there is none yet
+	Lost           int
+	LastBeforeLoss id.Event // the last event before the lost ones
+	FirstAfterLoss id.Event // the first event after the lost ones; zero if there is none yet
 }
 
 // NewReader returns the event reader of the session. The caller must position it with Seek, Resume, Follow or
@@ -146,7 +146,7 @@ func (r *Reader) next(head uint64, duringLapse bool) (b Batch, more bool) {
 	if !access.Live && !(duringLapse && access.lapsed) {
 		return b, false
 	}
-	b = Batch{Lost: lost, After: r.at.Event}
+	b = Batch{Lost: lost, LastBeforeLoss: r.at.Event}
 	from := next - uint64(len(events))
 	if revised := r.collectVisibleEvents(events, from); (revised || next < newest) && !r.applyRevisions(from) {
 		b.Lost += len(events)
@@ -154,7 +154,7 @@ func (r *Reader) next(head uint64, duringLapse bool) (b Batch, more bool) {
 	}
 	r.at.Cursor = next
 	if len(events) > 0 {
-		b.Until = events[0].ID
+		b.FirstAfterLoss = events[0].ID
 		if last := events[len(events)-1].ID; last.After(r.at.Event) {
 			r.at.Event = last
 		}

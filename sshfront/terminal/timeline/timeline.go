@@ -246,7 +246,7 @@ func (t *Timeline) showNextBatch(next nextBatch, head uint64) bool {
 	t.reader.LookAt(t.Place)
 	b, more := next(head)
 	if b.Lost > 0 {
-		t.handleFeedGap(b.After, b.Until)
+		t.handleFeedGap(b.LastBeforeLoss, b.FirstAfterLoss)
 	}
 	t.showEvents(b.Events)
 	if t.unread.allStale {
