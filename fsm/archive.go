@@ -107,7 +107,7 @@ func (s *State) KnownErasures(through id.Event) (all []archival.Erasure) {
 		}
 	}
 	for _, r := range s.rooms.Rooms() {
-		if r.Keeps == room.KeepsNothing && through.After(r.Made) {
+		if r.Retention == room.RetainNothing && through.After(r.Made) {
 			all = append(all, archival.Erasure{Version: through, Place: r.Name, After: r.Made, Through: through})
 		}
 	}

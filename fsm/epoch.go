@@ -71,7 +71,7 @@ func (s *State) ClearAges() {
 			SetSetting{Name: setting.RetentionAge}.run(t)
 		}
 		for _, r := range t.rooms.Rooms() {
-			if r.Keeps > 0 {
+			if r.Retention > 0 {
 				Retain{Room: r.Name}.run(t)
 			}
 		}

@@ -204,7 +204,7 @@ func (w *level3Workload) randomLevel1Or2Command() Command {
 }
 
 func (w *level3Workload) randomRetentionPeriod() id.Duration {
-	return oneOf(w.level2Workload, 0, 0, room.KeepsNothing, id.Second, id.Hour, 30*id.Day)
+	return oneOf(w.level2Workload, 0, 0, room.RetainNothing, id.Second, id.Hour, 30*id.Day)
 }
 
 func (w *level3Workload) randomUserCommand(row lease.Session) Command {
@@ -252,7 +252,7 @@ func (w *level3Workload) randomErasureCommand(row lease.Session) Command {
 	floor := Watermark{Place: oneOf(w.level2Workload, "", w.randomRoom(), w.randomRoom()),
 		Through: archival.End(oneOf(w.level2Workload, w.index/2, w.index-3, w.index+1))}
 	if r, exists := w.s.Rooms().Room(floor.Place); exists && w.oneIn(2) {
-		floor.Keeps, floor.Made = oneOf(w.level2Workload, r.Keeps, id.Hour), r.Made
+		floor.Retention, floor.Made = oneOf(w.level2Workload, r.Retention, id.Hour), r.Made
 	}
 	return oneOf[Command](w.level2Workload,
 		ForgetUser{oneOf(w.level2Workload, row.Identity, row.Identity, w.randomIdentity(), w.randomKey().Own(), ""), by},

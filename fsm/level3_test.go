@@ -152,7 +152,7 @@ func TestRecreatedRoomInheritsNoState(t *testing.T) {
 		}
 		if level >= 3 {
 			owner.mustApply(SetReadOnly{Room: name, On: true})
-			owner.mustApply(RoomRetain{Room: name, Keeps: id.Day})
+			owner.mustApply(RoomRetain{Room: name, Retention: id.Day})
 		}
 		old, _ := st.s.Drafts().Of(owner.who)
 		if !st.s.DraftFits(old) || len(st.s.RemovalNotices(banned.who)) != 1 {

@@ -84,7 +84,7 @@ func TestLevel5BoundsAreStable(t *testing.T) {
 		"member.MaxBarred": {member.MaxBlockedNames, 256}, "member.KeepRemoved": {int64(member.KeepRemoved / id.Day), 30},
 		"people.Lines": {people.MaxKeyedPosts, 64}, "people.News": {people.News, 8},
 		"maxEvictedRows": {maxEvictedRows, 256}, "maxEvictedUsers": {maxEvictedUsers, 16},
-		"MinKeeps": {int64(MinKeeps / id.Second), 60}, "refused.Max": {refused.Max, 1000},
+		"MinKeeps": {int64(MinRetention / id.Second), 60}, "refused.Max": {refused.Max, 1000},
 		"presence.MaxText": {presence.MaxText, 120}, "stream.Window": {stream.Window, 1024},
 	} {
 		if bound.got != bound.want {

@@ -153,8 +153,8 @@ func (t *tx) resolveReply(e *turn.Event, c Post) (Answer, bool) {
 // appendMessage emits a message and adds it to the history.
 func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 	r, _ := t.rooms.Room(e.Place)
-	if r.Keeps == room.KeepsNothing {
-		e.For = r.Keeps
+	if r.Retention == room.RetainNothing {
+		e.For = r.Retention
 	}
 	at := t.Emit(e)
 	m := history.Message{
@@ -162,7 +162,7 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
 		Here: e.Here, Call: e.Call,
 	}
-	if r.Keeps == room.KeepsNothing { // the room retains no messages, but the Raft log contains the text, so record an erasure
+	if r.Retention == room.RetainNothing { // the room retains no messages, but the Raft log contains the text, so record an erasure
 		t.archiveErasure(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
 	} else {
 		t.archiveMessage(e.Place, m, at)

@@ -41,7 +41,7 @@ func newRoomRecords(s *State) roomRecords {
 	}
 	for _, x := range s.Rooms().Rooms() {
 		r.private[x.Name], r.slow[x.Name], r.memberCount[x.Name] = x.Private, x.Slow, s.Rooms().Size(x.Name)
-		r.readOnly[x.Name], r.keepsNothing[x.Name] = x.ReadOnly, x.Keeps == room.KeepsNothing
+		r.readOnly[x.Name], r.keepsNothing[x.Name] = x.ReadOnly, x.Retention == room.RetainNothing
 		r.permanent[x.Name] = x.Name == room.Lobby || x.Default
 		for _, who := range s.Rooms().Members(x.Name) {
 			r.members[participant(x.Name, who)] = true
@@ -100,7 +100,7 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 		r.readOnly[e.Place] = e.Kind == turn.RoomReadOnly
 		o.checkActorIsRoomOperator(e)
 	case turn.RoomRetained:
-		r.keepsNothing[e.Place] = e.For == room.KeepsNothing
+		r.keepsNothing[e.Place] = e.For == room.RetainNothing
 	case turn.RoomSlowed:
 		r.slow[e.Place] = e.For
 		o.checkActorIsRoomOperator(e)

@@ -480,7 +480,7 @@ func (g *logGenerator) randomRetentionCommand(s id.Session) Command {
 	}
 	f := Watermark{Place: g.randomRoom(), Through: id.Event{Index: id.Index(g.intN(int(g.s.Applied())+2, "through")), Sub: 1}}
 	if r, _ := g.s.Rooms().Room(f.Place); g.oneIn(2) {
-		f.Keeps, f.Made = r.Keeps, r.Made
+		f.Retention, f.Made = r.Retention, r.Made
 	}
 	return Expire{g.s.Retention(), []Watermark{f}}
 }

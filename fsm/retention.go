@@ -33,11 +33,11 @@ type Watermark struct {
 	Place   string // empty for all places
 	Through id.Event
 
-	// The Keeps and Made fields are set only if the watermark results from a room's own retention period. They hold
+	// The Retention and Made fields are set only if the watermark results from a room's own retention period. They hold
 	// that period and the event that created the room. Such a watermark does not affect earlier rooms with the same
 	// name.
-	Keeps id.Duration
-	Made  id.Event
+	Retention id.Duration
+	Made      id.Event
 }
 
 // Expire removes the messages up to the given low watermarks from the state and the archives. It is refused if the
@@ -58,7 +58,7 @@ func (c Expire) serializeFields(x *wire.Coder) Command {
 	wire.List(x, &c.Watermarks, MaxWatermarks, func(x *wire.Coder, f *Watermark) {
 		wire.String(x, &f.Place, maxPlace)
 		f.Through.Serialize(x)
-		wire.Int(x, &f.Keeps)
+		wire.Int(x, &f.Retention)
 		f.Made.Serialize(x)
 	})
 	return c
@@ -70,8 +70,8 @@ func (c Expire) run(t *tx) Answer {
 		if f.Through.Index >= t.Index {
 			return refuse(BadName)
 		}
-		if r, _ := t.rooms.Room(f.Place); f.Keeps != 0 || !f.Made.IsZero() {
-			policyMatches = policyMatches && r.Keeps == f.Keeps && r.Made == f.Made
+		if r, _ := t.rooms.Room(f.Place); f.Retention != 0 || !f.Made.IsZero() {
+			policyMatches = policyMatches && r.Retention == f.Retention && r.Made == f.Made
 		}
 	}
 	if !policyMatches {
@@ -106,18 +106,18 @@ func (t *tx) emitExpiry(f Watermark) {
 
 // These are the minimum and maximum retention periods of a room.
 const (
-	MinKeeps = id.Minute // a shorter period could not be enforced, because nodes check for expired messages about once a minute
-	MaxKeeps = setting.MaxAge
+	MinRetention = id.Minute // a shorter period could not be enforced, because nodes check for expired messages about once a minute
+	MaxRetention = setting.MaxAge
 )
 
-// RoomRetain sets the retention period of a room on behalf of a room operator. The Keeps field holds the period (see
-// room.Room.Keeps), which must not exceed retention.age. The value room.KeepsNothing erases the room's messages
+// RoomRetain sets the retention period of a room on behalf of a room operator. The Retention field holds the period (see
+// room.Room.Retention), which must not exceed retention.age. The value room.RetainNothing erases the room's messages
 // immediately.
 type RoomRetain struct {
-	Session id.Session
-	Token   id.Token
-	Room    string
-	Keeps   id.Duration
+	Session   id.Session
+	Token     id.Token
+	Room      string
+	Retention id.Duration
 }
 
 // Kind implements Command.
@@ -126,7 +126,7 @@ func (RoomRetain) Kind() Kind { return KindRoomRetain }
 func (c RoomRetain) serializeFields(x *wire.Coder) Command {
 	serializeSessionAndToken(x, &c.Session, &c.Token)
 	wire.String(x, &c.Room, maxRoom)
-	wire.Int(x, &c.Keeps)
+	wire.Int(x, &c.Retention)
 	return c
 }
 
@@ -141,15 +141,15 @@ func (c RoomRetain) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	return t.setRoomRetention(c.Room, c.Keeps, by)
+	return t.setRoomRetention(c.Room, c.Retention, by)
 }
 
 // Retain sets the retention period of a room on behalf of a cluster operator, who need not be in the room. It has the
 // same effect as RoomRetain.
 type Retain struct {
-	Room  string
-	Keeps id.Duration
-	By    id.Identity // the operator; empty if the command came through the node's admin socket
+	Room      string
+	Retention id.Duration
+	By        id.Identity // the operator; empty if the command came through the node's admin socket
 }
 
 // Kind implements Command.
@@ -157,26 +157,26 @@ func (Retain) Kind() Kind { return KindRetain }
 
 func (c Retain) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Room, maxRoom)
-	wire.Int(x, &c.Keeps)
+	wire.Int(x, &c.Retention)
 	wire.String(x, &c.By, lease.MaxIdentity)
 	return c
 }
 
 func (c Retain) run(t *tx) Answer {
-	return t.setRoomRetention(c.Room, c.Keeps, room.Actor{Who: c.By, Nick: t.lastNick(c.By)})
+	return t.setRoomRetention(c.Room, c.Retention, room.Actor{Who: c.By, Nick: t.lastNick(c.By)})
 }
 
 // Longest returns the maximum retention period that a room may have.
 func (r Retention) Longest() id.Duration {
 	if r.Age == 0 {
-		return MaxKeeps
+		return MaxRetention
 	}
 	return r.Age
 }
 
-// Allows reports whether a value is a valid retention period for a room (room.Room.Keeps).
+// Allows reports whether a value is a valid retention period for a room (room.Room.Retention).
 func (r Retention) Allows(period id.Duration) bool {
-	return period == 0 || period == room.KeepsNothing || (period >= MinKeeps && period <= r.Longest())
+	return period == 0 || period == room.RetainNothing || (period >= MinRetention && period <= r.Longest())
 }
 
 func (t *tx) setRoomRetention(name string, period id.Duration, by room.Actor) Answer {
@@ -184,13 +184,13 @@ func (t *tx) setRoomRetention(name string, period id.Duration, by room.Actor) An
 	switch {
 	case !exists:
 		return refuse(NotThere)
-	case r.Keeps == period:
+	case r.Retention == period:
 		return Answer{Code: OK}
 	case !t.Retention().Allows(period):
 		return Answer{Code: BadValue, Refusal: &Refusal{Reason: "a room keeps messages for a minute at least, and for retention.age at most"}}
 	}
-	at := t.rooms.SetKeeps(t.Turn, name, period, by)
-	if period == room.KeepsNothing {
+	at := t.rooms.SetRetention(t.Turn, name, period, by)
+	if period == room.RetainNothing {
 		t.history.Drop(t.Turn, name)
 		t.emitExpiry(Watermark{Place: name, Made: r.Made, Through: at})
 	}

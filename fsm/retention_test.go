@@ -69,19 +69,19 @@ func TestMessageExpiryIsRefusedAfterRetentionPolicyChanges(t *testing.T) {
 	for name, change := range map[string]func(testUser){
 		"age":        func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)}) },
 		"bytes":      func(v testUser) { v.mustApplyWithOutcome(SetSetting{Name: setting.RetentionBytes, Value: 1e9}) },
-		"room's age": func(v testUser) { v.mustApply(RoomRetain{Room: chess, Keeps: 2 * id.Hour}) },
+		"room's age": func(v testUser) { v.mustApply(RoomRetain{Room: chess, Retention: 2 * id.Hour}) },
 		"new room": func(v testUser) {
 			v.mustApply(Part{Room: chess})
 			v.joinChessRoom()
-			v.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
+			v.mustApply(RoomRetain{Room: chess, Retention: id.Hour})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			st := newUpgradedHarness(t)
 			hana := st.addUsersToChessRoom("hana")[0]
-			hana.mustApply(RoomRetain{Room: chess, Keeps: id.Hour})
+			hana.mustApply(RoomRetain{Room: chess, Retention: id.Hour})
 			r, _ := st.s.Rooms().Room(chess)
-			c := Expire{st.s.Retention(), []Watermark{{chess, hana.mustApply(Post{Room: chess, Text: "e4"}).Event, r.Keeps, r.Made}}}
+			c := Expire{st.s.Retention(), []Watermark{{chess, hana.mustApply(Post{Room: chess, Text: "e4"}).Event, r.Retention, r.Made}}}
 			change(hana)
 			st.wantRefused(hana.s.Incarnation, c, BadValue)
 		})
@@ -97,14 +97,14 @@ func TestRoomRetentionCannotExceedClusterRetention(t *testing.T) {
 	st := newUpgradedHarness(t)
 	u := st.addUsersToChessRoom("hana", "ivo")
 	u[0].mustApplyWithOutcome(SetSetting{Name: setting.RetentionAge, Value: int64(id.Day)})
-	u[1].wantRefused(RoomRetain{Room: chess, Keeps: id.Hour}, NotOperator)
+	u[1].wantRefused(RoomRetain{Room: chess, Retention: id.Hour}, NotOperator)
 	for _, keeps := range []id.Duration{-2, id.Second, id.Day + 1} {
-		u[0].wantRefused(RoomRetain{Room: chess, Keeps: keeps}, BadValue)
+		u[0].wantRefused(RoomRetain{Room: chess, Retention: keeps}, BadValue)
 	}
-	st.wantRefused(u[0].s.Incarnation, Retain{Room: "#none", Keeps: id.Hour}, NotThere)
-	u[0].mustApplyWithOutcome(Retain{Room: chess, Keeps: id.Day})
-	if r, _ := cloneViaSnapshot(t, st.s).Rooms().Room(chess); r.Keeps != id.Day {
-		t.Errorf("the room keeps %d", r.Keeps)
+	st.wantRefused(u[0].s.Incarnation, Retain{Room: "#none", Retention: id.Hour}, NotThere)
+	u[0].mustApplyWithOutcome(Retain{Room: chess, Retention: id.Day})
+	if r, _ := cloneViaSnapshot(t, st.s).Rooms().Room(chess); r.Retention != id.Day {
+		t.Errorf("the room keeps %d", r.Retention)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestRoomWithoutHistoryDeliversButDoesNotStoreMessages(t *testing.T) {
 	hana := st.addUsersToChessRoom("hana")[0]
 	before := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
 	r, _ := st.s.Rooms().Room(chess)
-	if e := hana.mustApplyWithOutcome(RoomRetain{Room: chess, Keeps: room.KeepsNothing}).Archive.Erasures; len(e) != 1 ||
+	if e := hana.mustApplyWithOutcome(RoomRetain{Room: chess, Retention: room.RetainNothing}).Archive.Erasures; len(e) != 1 ||
 		before.After(e[0].Through) || e[0].After != r.Made {
 		t.Errorf("the erasures are %+v", e)
 	}
@@ -132,7 +132,7 @@ func TestClosedRoomIsErasedOnlyIfItHasRetentionPeriod(t *testing.T) {
 	}
 	hana.joinChessRoom()
 	r, _ := st.s.Rooms().Room(chess)
-	hana.mustApply(RoomRetain{Room: chess, Keeps: id.Day})
+	hana.mustApply(RoomRetain{Room: chess, Retention: id.Day})
 	posted := hana.mustApply(Post{Room: chess, Text: "e4"}).Event
 	if e := hana.mustApplyWithOutcome(Part{Room: chess}).Archive.Erasures; len(e) != 1 ||
 		e[0].Place != chess || e[0].After != r.Made || posted.After(e[0].Through) {

@@ -183,7 +183,7 @@ func (t *tx) leaveRoom(d room.Departure) id.Event {
 func (t *tx) deleteRoomData(r room.Room, at id.Event) {
 	t.history.Drop(t.Turn, r.Name)
 	t.bans.Drop(t.Turn, r.Name)
-	if r.Keeps > 0 {
+	if r.Retention > 0 {
 		t.emitExpiry(Watermark{Place: r.Name, Made: r.Made, Through: at})
 	}
 }

@@ -104,10 +104,10 @@ func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Ev
 	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
 }
 
-// SetKeeps sets a room's retention period. The room must exist.
-func (t *Table) SetKeeps(tn *turn.Turn, name string, retention id.Duration, by Actor) id.Event {
+// SetRetention sets a room's retention period. The room must exist.
+func (t *Table) SetRetention(tn *turn.Turn, name string, retention id.Duration, by Actor) id.Event {
 	r, _ := t.rooms.Get(name)
-	r.Keeps = retention
+	r.Retention = retention
 	t.rooms.Put(r)
 	r.serializeRetention(tn.Journal.Put(table.RoomAges))
 	return tn.Emit(turn.Event{Kind: turn.RoomRetained, Place: name, Identity: by.Who, Nick: by.Nick, For: retention})

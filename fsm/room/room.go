@@ -97,16 +97,16 @@ type Room struct {
 	Alerted id.Time
 	// LastHere is the log index of the room's last @here alert. It requires feature level 4.
 	LastHere id.Index
-	// Keeps is the room's retention period, or KeepsNothing. If it is zero, only the cluster's retention applies.
-	Keeps id.Duration
+	// Retention is the room's retention period, or RetainNothing. If it is zero, only the cluster's retention applies.
+	Retention id.Duration
 	// Default is set if new users join the room. It requires feature level 5, and is never set for the lobby.
 	Default bool
 	// Called holds the times of the room's last calls, or zeros. It requires feature level 6.
 	Called struct{ ByPerson, ByBot id.Time }
 }
 
-// KeepsNothing is the value of Room.Keeps for a room whose messages are delivered but not stored.
-const KeepsNothing id.Duration = -1
+// RetainNothing is the value of Room.Retention for a room whose messages are delivered but not stored.
+const RetainNothing id.Duration = -1
 
 // Key returns the room's name.
 func (r Room) Key() string { return r.Name }
@@ -141,7 +141,7 @@ func (r *Room) serializeCallTimes(x *wire.Coder) {
 	wire.Int(x, &r.Called.ByBot)
 }
 
-func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Keeps) }
+func (r *Room) serializeRetention(x *wire.Coder) { wire.Int(x, &r.Retention) }
 
 // SerializeSkeletons encodes or decodes the skeletons of a room name.
 func SerializeSkeletons(x *wire.Coder, skeletons *[2]string) {

@@ -101,7 +101,7 @@ const (
 	RoomForAll                          // e.Identity reopened room e.Place to unregistered users
 	RoomReadOnly                        // e.Identity restricted posting in room e.Place to its operators
 	RoomWritable                        // e.Identity allowed all members to post in room e.Place again
-	RoomRetained                        // e.Identity set the retention period of room e.Place to e.For; see room.Room.Keeps
+	RoomRetained                        // e.Identity set the retention period of room e.Place to e.For; see room.Room.Retention
 	Expired                             // the messages of e.Place, or of all places, expired up to and including event e.Of
 	Forgotten                           // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
 	RoomDeleted                         // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
@@ -180,7 +180,7 @@ type Event struct {
 	ByNick   string
 	ToNick   string
 	Text     string
-	For      id.Duration // a duration, where zero means unlimited. In a Said event, the value room.KeepsNothing means that the message is not stored.
+	For      id.Duration // a duration, where zero means unlimited. In a Said event, the value room.RetainNothing means that the message is not stored.
 }
 
 // OfOwnership reports whether the event changes the ownership of a nickname or the sessions that hold it.

@@ -47,7 +47,7 @@ func (a Actor) effectOfLeaving(name string, member id.Identity) (c roomCloseEffe
 	a.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(name)
 		last = closesIfUserLeaves(st, name, member)
-		c.archived = r.Keeps == 0
+		c.archived = r.Retention == 0
 		c.losesMessages = st.PartDeletes(name, member) > 0
 	})
 	a.Who = member
@@ -199,7 +199,7 @@ func (a Actor) mayHaveMatch(q chathistory.Query) bool {
 // a retention period in which the user is the last member.
 func RoomsErasedOnLeave(st *fsm.State, who id.Identity) (rooms []string) {
 	for _, name := range st.Rooms().Of(who) {
-		if r, _ := st.Rooms().Room(name); r.Keeps > 0 && closesIfUserLeaves(st, name, who) {
+		if r, _ := st.Rooms().Room(name); r.Retention > 0 && closesIfUserLeaves(st, name, who) {
 			rooms = append(rooms, name)
 		}
 	}

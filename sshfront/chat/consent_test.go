@@ -64,7 +64,7 @@ func newConsentCluster(t *testing.T) *testCluster {
 		w.join(name, members...)
 		w.do(members[0], fsm.SetPrivate{Room: name, On: true}.By)
 		if strings.HasSuffix(name, "2") {
-			w.do(members[0], fsm.RoomRetain{Room: name, Keeps: id.Day}.By)
+			w.do(members[0], fsm.RoomRetain{Room: name, Retention: id.Day}.By)
 		}
 		for _, user := range members {
 			w.post(user, name, "hello")
@@ -90,7 +90,7 @@ func TestConfirmationCoversOnlyItsOwnQuestion(t *testing.T) {
 		"delete of another user": {deleteAll("#crew", "carol"), "1 message of carol in #crew"},
 		"delete in another room": {deleteAll("#dev", "bob"), "1 message of bob in #dev"},
 		"keep":                   {keep("#crew", id.Hour), "3 messages now"},
-		"keep nothing":           {keep("#crew", room.KeepsNothing), "all messages of #crew"},
+		"keep nothing":           {keep("#crew", room.RetainNothing), "all messages of #crew"},
 		"keep in another room":   {keep("#own", id.Hour), "1 message now"},
 		"redeem":                 {redeem("K7QM2XWD9FHT"), "ends your present account"},
 		"redeem another code":    {redeem("K7QM2XWD9FHA"), "ends your present account"},

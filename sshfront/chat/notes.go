@@ -199,7 +199,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 // mentions.
 func (a Actor) outsiderNote(st *fsm.State, place string, u User) string {
 	switch r, _ := st.Rooms().Room(place); {
-	case r.Keeps == room.KeepsNothing:
+	case r.Retention == room.RetainNothing:
 		return a.Lang.Text("%s is not in %s and will not see this.", u.Nick, place)
 	case readerStatus(st, place, u.ID) == record.ReaderInvited:
 		return a.Lang.Text("%s is invited to %s, and can read its history after joining.", u.Nick, place)

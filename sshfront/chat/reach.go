@@ -25,7 +25,7 @@ func (a Actor) isAlertedByCall(st *fsm.State, place string, who id.Identity) boo
 		return false
 	}
 	_, away := st.Away(who)
-	return (lookup.Connected(st, who) && !away) || (r.Keeps != room.KeepsNothing && a.hasPush(st, who))
+	return (lookup.Connected(st, who) && !away) || (r.Retention != room.RetainNothing && a.hasPush(st, who))
 }
 
 // hasPush reports whether a user has a push address that this node's pushes get to.
@@ -65,7 +65,7 @@ func (a Actor) describeReach() string {
 // rollHint says how the actor can get the roll of their room.
 func (a Actor) rollHint() *lang.Phrase {
 	switch {
-	case a.RoomProperties().Keeps == room.KeepsNothing:
+	case a.RoomProperties().Retention == room.RetainNothing:
 		return explainNoRoll(a.Place)
 	case a.Kind.CanConfirm() && !a.hasBotThatOffers(RollCommand):
 		return lang.New("/rollcall %s shows who has answered.", a.Place)

@@ -20,7 +20,7 @@ import (
 // SetRetention sets the retention period of the actor's room. The typed parameter is the period as the actor entered
 // it. A human must confirm the change if it may erase messages.
 func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error) {
-	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: retention}.By, PredictedErr: a.CheckOperator()}
+	change := Change{Command: fsm.RoomRetain{Room: a.Place, Retention: retention}.By, PredictedErr: a.CheckOperator()}
 	if retention == 0 || change.PredictedErr != nil {
 		return change, nil
 	}
@@ -29,7 +29,7 @@ func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error)
 	messages := formatMessageCount(n, exact)
 	question := fmt.Sprint("/keep ", a.Place, " ", retention)
 	var refusal error
-	if retention == room.KeepsNothing {
+	if retention == room.RetainNothing {
 		change.Note = a.fixedNoteFunc("Keeping nothing erases %s now.", messages)
 		refusal = confirmationError(question, "This permanently erases all messages of %s: %s. To do that, type again: /keep %s", a.Place, messages, typed)
 	} else {
@@ -45,9 +45,9 @@ func (a Actor) SetRetention(retention id.Duration, typed string) (Change, error)
 }
 
 // RetentionCutoff returns the Query.Until value that selects the messages that a retention period would erase now.
-// The period must be positive or room.KeepsNothing.
+// The period must be positive or room.RetainNothing.
 func RetentionCutoff(now id.Wall, retention id.Duration) id.Wall {
-	if retention == room.KeepsNothing {
+	if retention == room.RetainNothing {
 		return 0
 	}
 	return now - id.Wall(retention)
@@ -109,7 +109,7 @@ func ParseRetention(typed string, cluster fsm.Retention) (id.Duration, error) {
 	_, notSwitch := amount.Switch(typed)
 	switch period := fsmtime.FromDuration(duration); {
 	case word == "nothing":
-		return room.KeepsNothing, nil
+		return room.RetainNothing, nil
 	case word == "default", duration == amount.Forever && cluster.Age == 0:
 		return 0, nil
 	case notSwitch == nil: // "off" and "0" could mean either no retention or no limit
@@ -117,7 +117,7 @@ func ParseRetention(typed string, cluster fsm.Retention) (id.Duration, error) {
 	case err != nil:
 		return 0, lang.New("%v, or nothing, or default.", err)
 	case period == 0 || !cluster.Allows(period):
-		return 0, lang.New("A room can keep messages for %s to %s.", texts.DurationAsTyped(fsm.MinKeeps), texts.DurationAsTyped(cluster.Longest()))
+		return 0, lang.New("A room can keep messages for %s to %s.", texts.DurationAsTyped(fsm.MinRetention), texts.DurationAsTyped(cluster.Longest()))
 	default:
 		return period, nil
 	}

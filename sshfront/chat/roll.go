@@ -112,7 +112,7 @@ func (a Actor) checkMayAskForRoll() error {
 	switch {
 	case muted, may.Code != fsm.OK && may.Code != fsm.TooSoon:
 		return newRefusal(fsm.NotAllowed, "The roll call is for those who may call %s, and you may not.", a.Place)
-	case a.RoomProperties().Keeps == room.KeepsNothing:
+	case a.RoomProperties().Retention == room.RetainNothing:
 		return &Refusal{Code: fsm.NotThere, Phrase: explainNoRoll(a.Place)}
 	}
 	return nil

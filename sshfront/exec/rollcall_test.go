@@ -146,7 +146,7 @@ func TestRollcallIsOnlyForThoseWhoMayCall(t *testing.T) {
 		{fronttest.SettingCommand(setting.Allowlist, 0), mayNot},
 		{fronttest.SettingCommand(setting.Here, 0), mayNot},
 		{fsm.Ban{What: ban.Mute, Subject: string(testkey.ID("alice"))}, mayNot},
-		{fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing}, "#ops keeps no messages, so it has no roll call"},
+		{fsm.Retain{Room: "#ops", Retention: room.RetainNothing}, "#ops keeps no messages, so it has no roll call"},
 	} {
 		withCall(t, "@all", func(f *fronttest.Fixture, _ id.Event) {
 			f.ApplyAdmin(c.change)

@@ -11,10 +11,10 @@ import (
 // describeRetention returns a sentence that states how long a room retains its messages.
 func describeRetention(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 	switch {
-	case r.Keeps == room.KeepsNothing:
+	case r.Retention == room.RetainNothing:
 		return l.Text("%s keeps no messages. They reach only users whose current room it is, and online members whom they mention.", r.Name)
-	case r.Keeps > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(min(r.Keeps, cluster.Longest())))
+	case r.Retention > 0:
+		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(min(r.Retention, cluster.Longest())))
 	case cluster.Age > 0:
 		return l.Text("%s keeps messages for %s.", r.Name, texts.DurationAsTyped(cluster.Age))
 	}
@@ -35,7 +35,7 @@ func runRetentionCommand(c Call) Outcome {
 	switch {
 	case err != nil:
 		return refuse(c.Lang.Error(err))
-	case period == r.Keeps:
+	case period == r.Retention:
 		return Outcome{Answer: describeRetention(c.Lang, r, cluster)}
 	}
 	return c.toOutcome(c.SetRetention(period, c.Args))

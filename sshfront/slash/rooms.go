@@ -279,7 +279,7 @@ func DescribeRoom(l lang.Lang, st *fsm.State, r room.Room, atScreen bool) string
 	if r.ReadOnly {
 		lines = append(lines, l.Text("%s is read-only: only its moderators can write.", r.Name))
 	}
-	if r.Keeps != 0 {
+	if r.Retention != 0 {
 		lines = append(lines, describeRetention(l, r, st.Retention()))
 	}
 	return strings.Join(lines, "\n")

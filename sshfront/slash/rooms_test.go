@@ -84,7 +84,7 @@ func TestPartCommandReportsClosingOfEmptyRoom(t *testing.T) {
 	part("bob", "/part", "")
 	part("alice", "/part #ops", "Nobody was left in #ops, so it is closed. Only the server's operators can still export its messages.")
 	w.join("alice", "#ops")
-	w.mustApplyAsUser("alice", fsm.RoomRetain{Room: "#ops", Keeps: id.Day}.By)
+	w.mustApplyAsUser("alice", fsm.RoomRetain{Room: "#ops", Retention: id.Day}.By)
 	part("alice", "/part #ops", "Nobody was left in #ops, so it was deleted with its messages.")
 	if got := w.run("alice", "/part #ops"); got.Answer != "You are not in #ops. You are in #lobby." {
 		t.Errorf("%+v", got)

@@ -87,7 +87,7 @@ func TestRoomRetentionPeriodErasesOldMessagesPromptly(t *testing.T) {
 		c.skewAllClocks(2 * time.Hour)
 		mustPost(t, seat, "young")
 		began := time.Now()
-		c.must(c.Leader().Do(fsm.Retain{Room: "#lobby", Keeps: id.Hour}))
+		c.must(c.Leader().Do(fsm.Retain{Room: "#lobby", Retention: id.Hour}))
 		awaitRetainedMessages(t, c.Nodes, "young")
 		if time.Since(began) > 5*time.Second {
 			t.Errorf("it took %v of virtual time", time.Since(began))

@@ -41,7 +41,7 @@ func TestMessagesAreRefusedUnlessMajorityHasDiskSpace(t *testing.T) {
 		mustClaimNick(a.t, a.Nodes[1], mallory, "mallory")
 		a.deleteLast(last)
 		kept := make(chan error, 1)
-		a.seat.Do(fsm.RoomRetain{Room: "#lobby", Keeps: id.Hour}.By, func(_ fsm.Answer, err error) { kept <- err })
+		a.seat.Do(fsm.RoomRetain{Room: "#lobby", Retention: id.Hour}.By, func(_ fsm.Answer, err error) { kept <- err })
 		if err := <-kept; !errors.Is(err, cluster.ErrDiskFull) {
 			a.t.Errorf("an age, with which users can multiply erasures: %v", err)
 		}

@@ -65,7 +65,7 @@ func growsArchive(c fsm.Command) bool {
 	case fsm.Amend:
 		return c.Text != ""
 	case fsm.RoomRetain:
-		return c.Keeps != 0
+		return c.Retention != 0
 	}
 	return false
 }

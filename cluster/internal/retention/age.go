@@ -45,7 +45,7 @@ func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Dura
 		rooms = append(rooms, fsm.Watermark{})
 	}
 	for _, f := range rooms {
-		period := f.Keeps
+		period := f.Retention
 		if f.Place == "" {
 			period = age
 		}

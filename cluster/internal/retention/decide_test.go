@@ -91,7 +91,7 @@ func TestRoomRetentionIgnoresEarlierRoomWithSameName(t *testing.T) {
 	a := new(memarchive.Archive)
 	addMessage(a, 1, "#a", today-9*day)
 	addMessage(a, 3, "#b", today-9*day)
-	room := fsm.Watermark{Place: "#a", Keeps: id.Day, Made: event(2)}
+	room := fsm.Watermark{Place: "#a", Retention: id.Day, Made: event(2)}
 	if floors, _ := lowWatermarksByAge(t.Context(), a, today, 0, []fsm.Watermark{room}); len(floors) != 0 {
 		t.Errorf("an empty room has the floors %v", floors)
 	}

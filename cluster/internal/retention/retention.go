@@ -98,8 +98,8 @@ func (x *Expirer) runPass(ctx context.Context) error {
 	x.machine.View(func(s *fsm.State) {
 		rules = s.Retention()
 		for _, r := range s.Rooms().Rooms() {
-			if r.Keeps > 0 {
-				rooms = append(rooms, fsm.Watermark{Place: r.Name, Keeps: r.Keeps, Made: r.Made})
+			if r.Retention > 0 {
+				rooms = append(rooms, fsm.Watermark{Place: r.Name, Retention: r.Retention, Made: r.Made})
 			}
 		}
 	})

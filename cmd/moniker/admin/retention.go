@@ -54,12 +54,12 @@ func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 	}
 	ctx := cmd.Context()
 	impact := c.ageLimitImpact(ctx, archival.Span{Place: name, After: r.Made}, period)
-	if isStricter(int64(period), int64(r.Keeps)) {
+	if isStricter(int64(period), int64(r.Retention)) {
 		if err := c.confirmRetentionChange(ctx, name+" "+describeRoomRetention(period), impact); err != nil {
 			return err
 		}
 	}
-	if err := c.propose(ctx, fsm.Retain{Room: name, Keeps: period, By: c.Who}, "room "+name); err != nil {
+	if err := c.propose(ctx, fsm.Retain{Room: name, Retention: period, By: c.Who}, "room "+name); err != nil {
 		return err
 	}
 	fmt.Fprintf(c.Stderr, "%s %s. That %s.\n", name, describeRoomRetention(period), impact)
@@ -74,7 +74,7 @@ func describeRoomRetention(period id.Duration) string {
 	switch period {
 	case 0:
 		return "keeps messages as long as the cluster does"
-	case room.KeepsNothing:
+	case room.RetainNothing:
 		return "keeps no messages"
 	}
 	return "keeps messages for " + formatExactDuration(period)
@@ -85,7 +85,7 @@ func (c *call) setRetention(ctx context.Context, d setting.Definition, value int
 	var impact retentionImpact
 	switch {
 	case value <= 0:
-	case d.Name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
+	case d.Name == setting.RetentionAge && id.Duration(value) < fsm.MinRetention:
 		return &cli.Error{Exit: cli.Usage, What: "retention.age must be at least a minute.", Do: "Write a duration such as 90d, or 0 for no limit."}
 	case d.Name == setting.RetentionAge:
 		impact = c.ageLimitImpact(ctx, archival.Span{}, id.Duration(value))

@@ -37,7 +37,7 @@ func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 		rules := func() [3]any {
 			ops, _ := f.State.Rooms().Room("#ops")
 			other, _ := f.State.Rooms().Room("#new")
-			return [3]any{f.State.Retention(), ops.Keeps, other.Keeps}
+			return [3]any{f.State.Retention(), ops.Retention, other.Retention}
 		}
 		before := rules()
 		r, question := f.runWithPrompt(line, fixedAnswer("n"))

@@ -51,7 +51,7 @@ func (r roomJSON) retentionPeriod() id.Duration {
 	if r.RetentionMillis == nil {
 		return 0
 	}
-	return cmp.Or(id.Duration(*r.RetentionMillis)*id.Millisecond, room.KeepsNothing)
+	return cmp.Or(id.Duration(*r.RetentionMillis)*id.Millisecond, room.RetainNothing)
 }
 
 func (r *roomJSON) setArchiveUsage(u archival.Usage) {
@@ -140,7 +140,7 @@ func roomColumns(closed, archived, hasDefault bool) []column[roomJSON] {
 }
 
 func roomToJSON(s *fsm.State, r room.Room) roomJSON {
-	r.Keeps = min(r.Keeps, s.Retention().Longest())
+	r.Retention = min(r.Retention, s.Retention().Longest())
 	j := roomJSON{
 		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)), Default: r.Default,
 		Since: timestamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: nullString(r.Topic.Text), RetentionMillis: record.KeepsOf(r),

@@ -80,7 +80,7 @@ func (c *call) confirmCloseRoom(ctx context.Context, r room.Room) error {
 		What: fmt.Sprintf("%s has no members, so this closes it, with %s.", r.Name, count.formatCount()),
 		Do:   "Only operators can export the messages afterwards.",
 	}
-	if r.Keeps > 0 {
+	if r.Retention > 0 {
 		warning.Do = "The messages are erased, because the room has its own retention period."
 	}
 	return c.requireConfirmation(ctx, warning, "Close it? [y/N] ", "y", "yes")

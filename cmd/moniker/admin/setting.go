@@ -146,7 +146,7 @@ func describeSettingRange(d setting.Definition) string {
 	lowest, highest := setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max)
 	switch d.Name {
 	case setting.RetentionAge:
-		lowest = strings.ReplaceAll(formatExactDuration(fsm.MinKeeps), " ", "")
+		lowest = strings.ReplaceAll(formatExactDuration(fsm.MinRetention), " ", "")
 	case setting.RetentionBytes:
 		lowest = setting.Format(d.Unit, minRetentionBytes)
 	}

@@ -69,7 +69,7 @@ func TestReconnectReportsMissedMessagesInRoomWithoutHistory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("moniker chat"))
-		s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+		s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Retention: room.RetainNothing})
 		alice := fronttest.StartChatClient(t, "alice", fronttest.StartServer(t, s.Cluster.N1, nil))
 		alice.Type("/join #ops\r")
 		alice.WaitForText("#ops alice> ")

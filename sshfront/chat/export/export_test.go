@@ -32,7 +32,7 @@ func TestUserExportContainsOnlyOwnMessages(t *testing.T) {
 func TestSendCommandPrintsMessageEvenIfRoomHasNoHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewFixture(t, fronttest.InterfaceByName("send"))
-		s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+		s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Retention: room.RetainNothing})
 		if out := s.RunCommand("send --json ops gone").Out.String(); !strings.Contains(out, `"room":"#ops","nick":"alice"`) ||
 			!strings.Contains(out, `"text":"gone"`) {
 			t.Errorf("send prints %q", out)

@@ -188,7 +188,7 @@ func (r *Reader) collectVisibleEvents(events []turn.Event, from uint64) (revised
 		routed := e.Kind == turn.Said || r.user.subscriber.isInAnyGroup(routes.lookup(e, from+uint64(i))) // messages are filtered only by access, not by route
 		if routed && e.ID.After(r.at.Event) && access.Hears(e) {
 			r.visible = append(r.visible, e)
-			revised = revised || (e.Kind == turn.Said && (e.For == room.KeepsNothing || access.isBeforeJoin(e)))
+			revised = revised || (e.Kind == turn.Said && (e.For == room.RetainNothing || access.isBeforeJoin(e)))
 		}
 	}
 	return revised

@@ -58,7 +58,7 @@ func (r *Reader) applyRevisions(from uint64) (known bool) {
 			switch m, inMemory := st.History().Find(e.Place, at); {
 			case inMemory:
 				r.visible[i] = withCurrentText(e, m.Text)
-			case r.user.Access.isBeforeJoin(e), e.For == room.KeepsNothing && st.Time().Sub(e.At) > ephemeralDeliveryWindow:
+			case r.user.Access.isBeforeJoin(e), e.For == room.RetainNothing && st.Time().Sub(e.At) > ephemeralDeliveryWindow:
 				r.visible[i] = nil
 			default:
 				dropped = append(dropped, i)

@@ -176,7 +176,7 @@ func TestSendWithCallFailsUnlessItHasCalled(t *testing.T) {
 					f.AssertEqual(fmt.Sprintf("with /keep %s, the status of %s < %q, which says %q,", keeps, command, text, note), exit, status)
 				}
 				if keeps == "nothing" {
-					f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
+					f.ApplyAdmin(fsm.Retain{Room: "#ops", Retention: room.RetainNothing})
 				}
 				want(1, "send --call ops", "")
 				want(0, "send --call --id first ops", "db2 is down")

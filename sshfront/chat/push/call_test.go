@@ -164,7 +164,7 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 		f.Cluster.AdvanceAndRenew(11 * id.Minute)
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
 		f.ApplyAsUser("bob", fsm.Invite{Room: "#ops", Who: testkey.ID("newcomer")})
-		f.ApplyAdmin(fsm.Retain{Room: "#ops", Keeps: room.KeepsNothing})
+		f.ApplyAdmin(fsm.Retain{Room: "#ops", Retention: room.RetainNothing})
 		f.AssertEqual("without history", call(), "Called 5 members. Nothing alerts these, so phone them: alice, dave, ignoring, newcomer, quiet.\n"+
 			"#ops keeps no messages, so it has no roll call.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)

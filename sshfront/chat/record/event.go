@@ -137,7 +137,7 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	case turn.Renamed:
 		r.Old = e.Old
 	case turn.RoomRetained:
-		if e.For == room.KeepsNothing {
+		if e.For == room.RetainNothing {
 			r.Text = "nothing"
 		}
 	case turn.BotCalled:

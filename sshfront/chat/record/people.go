@@ -122,7 +122,7 @@ type Room struct {
 	Private   bool   `json:"private,omitempty"`
 	ReadOnly  bool   `json:"read_only,omitempty"` // only room operators may post
 	Default   bool   `json:"default,omitempty"`   // new users join the room
-	Keeps     *int64 `json:"keeps_ms,omitempty"`  // retention period, see KeepsOf
+	Retention *int64 `json:"keeps_ms,omitempty"`  // retention period, see KeepsOf
 	Joined    bool   `json:"joined"`              // the reader is a member
 	Unread    int    `json:"unread,omitempty"`    // number of unread messages; set by the caller
 	Mentions  int    `json:"mentions,omitempty"`  // number of unread messages that mention the reader
@@ -138,15 +138,15 @@ func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	}
 	return Room{
 		Room: name, Topic: r.Topic.Text, Members: st.Rooms().Size(name), Private: r.Private, ReadOnly: r.ReadOnly,
-		Default: r.Default, Keeps: KeepsOf(r), Joined: st.Rooms().In(name, reader),
+		Default: r.Default, Retention: KeepsOf(r), Joined: st.Rooms().In(name, reader),
 	}, true
 }
 
 // KeepsOf returns a room's retention period in milliseconds. It is 0 if the room retains nothing, and nil if the room
 // uses the cluster default.
 func KeepsOf(r room.Room) *int64 {
-	if r.Keeps == 0 {
+	if r.Retention == 0 {
 		return nil
 	}
-	return new(r.Keeps.Milliseconds())
+	return new(r.Retention.Milliseconds())
 }

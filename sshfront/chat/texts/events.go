@@ -82,7 +82,7 @@ func (u User) retentionNotice(e *turn.Event) string {
 	switch e.For {
 	case 0:
 		return u.Lang.Text("%s lets %s keep messages as long as other rooms", by, e.Place)
-	case room.KeepsNothing:
+	case room.RetainNothing:
 		return u.Lang.Text("%s made %s keep no messages", by, e.Place)
 	}
 	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, DurationAsTyped(e.For))

@@ -366,7 +366,7 @@ func TestFeedGapIsReportedInBusyRoom(t *testing.T) {
 
 func TestFeedGapIsReportedInRoomWithoutRetention(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		r.applyAsBob(fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+		r.applyAsBob(fsm.RoomRetain{Room: "#ops", Retention: room.RetainNothing})
 		synctest.Wait()
 		r.cluster.FallBehind()
 		r.postAsBob("gone at once")

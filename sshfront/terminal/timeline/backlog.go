@@ -47,7 +47,7 @@ func (t *Timeline) findBacklog(st *fsm.State, place string, kind arrivalKind) ba
 	}
 	if kind.isResume() { // Messages that were read on another terminal must still be shown on this one.
 		r, _ := st.Rooms().Room(place)
-		b.noRetention = r.Keeps == room.KeepsNothing
+		b.noRetention = r.Retention == room.RetainNothing
 		b.resumeAfter = t.LastShownEvent()
 		for _, p := range b.unread[:b.inView] {
 			b.newMessages = append(b.newMessages, p.WithMessagesAfter(st, b.resumeAfter))

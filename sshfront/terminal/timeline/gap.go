@@ -33,7 +33,7 @@ func (g *feedGap) findMessages(st *fsm.State) {
 		g.places = append(g.places, p)
 	}
 	r, _ := st.Rooms().Room(t.Place)
-	g.noRetention = r.Keeps == room.KeepsNothing
+	g.noRetention = r.Retention == room.RetainNothing
 }
 
 // showMarker shows a marker with the number of skipped messages. searched is true if the archive was readable.

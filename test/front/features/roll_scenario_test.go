@@ -615,7 +615,7 @@ func (s *rollScenario) openRoom(name string) {
 	r := newModelRoom(name)
 	s.rooms[name] = r
 	s.join(s.founder, r)
-	r.keepsNothing = name == liveName && s.isAccepted(s.founder, fsm.RoomRetain{Room: name, Keeps: room.KeepsNothing})
+	r.keepsNothing = name == liveName && s.isAccepted(s.founder, fsm.RoomRetain{Room: name, Retention: room.RetainNothing})
 }
 
 // reopenRoom closes a room and opens another with the same name. The archive retains the old room's messages if its

@@ -67,7 +67,7 @@ func checkRecreatedRoomHidesOldArchive(s *fronttest.Fixture) {
 }
 
 func checkUnretainedMessagesAreNeverReplayed(s *fronttest.Fixture) {
-	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Retention: room.RetainNothing})
 	s.EarlyEvent = s.Post("bob", "spare", "so that no later event is an erasure")
 	s.Post("bob", "ops", "alice: classified")
 	s.Cluster.AdvanceAndRenew(70 * id.Second)

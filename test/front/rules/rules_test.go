@@ -678,7 +678,7 @@ func checkRemovedTextIsNotDelivered(s *fronttest.Fixture) {
 
 func checkZeroRetentionRoomOnlyDeliversLive(s *fronttest.Fixture) {
 	s.Post("bob", "ops", "alice: classified")
-	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+	s.ApplyAsUser("bob", fsm.RoomRetain{Room: "#ops", Retention: room.RetainNothing})
 	if s.Interface.HasAbilities(fronttest.Resumes) {
 		s.Post("bob", "ops", "alice: classified")
 		s.Cluster.AdvanceAndRenew(70 * id.Second)

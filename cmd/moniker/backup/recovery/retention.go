@@ -23,8 +23,8 @@ func listRetentionCommands(s *fsm.State) (all retentionCommands) {
 		return strings.NewReplacer(" ", "", ",", "").Replace(amount.FormatSpan(fsmtime.ToDuration(age)))
 	}
 	for _, r := range s.Rooms().Rooms() {
-		if r.Keeps > 0 {
-			all = append(all, "room keep "+cli.QuoteArg(r.Name)+" "+format(r.Keeps))
+		if r.Retention > 0 {
+			all = append(all, "room keep "+cli.QuoteArg(r.Name)+" "+format(r.Retention))
 		}
 	}
 	if age := s.Retention().Age; age > 0 {
