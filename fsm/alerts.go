@@ -123,13 +123,13 @@ func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
 		return s.ConnectedSince(who, at)
 	}
 	m, _ := s.rooms.Member(room.Participant{Place: name, Who: who})
-	return at.Index <= m.LastHere || s.anyConnectedSince(s.lease.AllOf(who), at)
+	return at.Index <= m.LastHere || s.anyConnectedSince(s.lease.AllSessionsOf(who), at)
 }
 
 // ConnectedSince reports whether a user has a live session that began before the given event. Sessions of exec
 // commands do not count.
 func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
-	return s.anyConnectedSince(s.lease.Of(who), at)
+	return s.anyConnectedSince(s.lease.SessionsOf(who), at)
 }
 
 func (s *State) anyConnectedSince(sessions []id.Session, at id.Event) bool {

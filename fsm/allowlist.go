@@ -62,7 +62,7 @@ func (s *State) ListedKeys() (all []ban.Allowance) {
 		if owner, _ := s.keys.Who(a.Who.First()); owner != a.Who {
 			continue // the key now belongs to another user, so this allowlist entry has no effect
 		}
-		for _, k := range s.keys.Of(a.Who) {
+		for _, k := range s.keys.OfUser(a.Who) {
 			a.Who = k.Print.Own()
 			all = append(all, a)
 		}
@@ -73,7 +73,7 @@ func (s *State) ListedKeys() (all []ban.Allowance) {
 
 // ListedKeysOf returns the keys of a user that the allowlist admits.
 func (s *State) ListedKeysOf(who id.Identity) (all []id.Fingerprint) {
-	for _, k := range s.keys.Of(who) {
+	for _, k := range s.keys.OfUser(who) {
 		if s.isAllowlisted(k.Print) {
 			all = append(all, k.Print)
 		}

@@ -137,7 +137,7 @@ func (s *State) MayForget(named id.Identity) ([]id.Identity, Answer) {
 		return nil, refuse(IsOperator)
 	}
 	all := []id.Identity{who}
-	for _, k := range s.keys.Of(who) {
+	for _, k := range s.keys.OfUser(who) {
 		if !k.First() {
 			all = append(all, k.Print.Own())
 		}

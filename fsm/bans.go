@@ -285,7 +285,7 @@ func (t *tx) resolveBanSubject(who id.Identity, what ban.Kind) (id.Identity, Ans
 // endBannedSessions ends all sessions of a banned identity. Its nicknames enter their grace period, and its push topic
 // is revoked.
 func (t *tx) endBannedSessions(who, by id.Identity) {
-	for _, sid := range t.lease.Of(who) {
+	for _, sid := range t.lease.SessionsOf(who) {
 		s, _ := t.lease.Session(sid)
 		t.lease.Kick(t.Turn, s, t.nickExpiryPeriods(), turn.WasBanned, by)
 	}

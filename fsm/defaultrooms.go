@@ -70,11 +70,11 @@ func (t *tx) clearDefaultRoom(r room.Room, by room.Actor) id.Event {
 // comes last, because a terminal starts in the room with the newest read position. The kind of session does not
 // matter, because a person's first login may be an exec command, or the bot session of the IRC bridge.
 func (t *tx) enterFirstRooms(who id.Identity, nick string) {
-	if len(t.rooms.Of(who)) > 0 {
+	if len(t.rooms.OfUser(who)) > 0 {
 		return
 	}
 	for _, name := range t.rooms.Defaults() {
-		if int64(len(t.rooms.Of(who))) >= t.maxDefaultRooms() || t.isUserDataFull() {
+		if int64(len(t.rooms.OfUser(who))) >= t.maxDefaultRooms() || t.isUserDataFull() {
 			break
 		}
 		if _, ok := t.checkRoomAccess(name, who); ok {

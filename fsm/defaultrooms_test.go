@@ -26,7 +26,7 @@ func (st *harness) addDefaultRooms(names ...string) *harness {
 
 func (u testUser) wantRooms(want ...string) {
 	u.st.t.Helper()
-	if got := u.st.s.Rooms().Of(u.who); !slices.Equal(got, want) {
+	if got := u.st.s.Rooms().OfUser(u.who); !slices.Equal(got, want) {
 		u.st.t.Errorf("%s is in %v, want %v", u.who, got, want)
 	}
 }

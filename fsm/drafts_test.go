@@ -18,13 +18,13 @@ func TestDraftIsRetainedUntilRestored(t *testing.T) {
 	s := sessionID(a, 1)
 	token := st.attach(s, alice, nick("alice")).Token
 	st.mustApply(a, KeepDraft{s, token, draftText("#lobby", "old")})
-	old, _ := st.s.Drafts().Of(alice)
+	old, _ := st.s.Drafts().NewestOf(alice)
 	st.mustApply(a, KeepDraft{s, token, draftText("#ops", "half a li", "unsent")})
 	if len(st.last.Events) > 0 {
 		t.Errorf("a draft is private, and caused %+v", st.last.Events)
 	}
 	st.mustApply(a, Detach{Session: s})
-	kept, _ := cloneViaSnapshot(t, st.s).Drafts().Of(alice)
+	kept, _ := cloneViaSnapshot(t, st.s).Drafts().NewestOf(alice)
 	if !reflect.DeepEqual(kept.Text, draftText("#ops", "half a li", "unsent")) {
 		t.Fatalf("%+v is kept", kept)
 	}
@@ -62,7 +62,7 @@ func TestDraftExpires(t *testing.T) {
 	st.mustApply(inc, Release{Session: s})
 	st.now = until - 1
 	st.tick()
-	if _, kept := st.s.Drafts().Of(alice); !kept {
+	if _, kept := st.s.Drafts().NewestOf(alice); !kept {
 		t.Fatal("it is gone too early")
 	}
 	if due, some := st.s.Due(); !some || due > until {
@@ -70,7 +70,7 @@ func TestDraftExpires(t *testing.T) {
 	}
 	st.now = until
 	st.tick()
-	if _, kept := st.s.Drafts().Of(alice); kept {
+	if _, kept := st.s.Drafts().NewestOf(alice); kept {
 		t.Fatal("it is kept for ever")
 	}
 }
@@ -83,7 +83,7 @@ func TestDraftIsDeletedWithItsUser(t *testing.T) {
 	s = sessionID(inc, 2)
 	st.mustApply(inc, OpenCode{s, st.attach(s, alice, nick("alice")).Token, keyring.Proof{1}})
 	st.mustApply(inc, AddKey{bob.First(), keyring.Proof{1}})
-	if d, kept := st.s.Drafts().Of(bob); kept {
+	if d, kept := st.s.Drafts().NewestOf(bob); kept {
 		t.Fatalf("%+v is kept", d)
 	}
 }

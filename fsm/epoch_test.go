@@ -171,7 +171,7 @@ func TestNewEpochEndsSessionsWithReasonNodeRemoved(t *testing.T) {
 	st := newHarness(t)
 	st.attach(sessionID(incA, 1), alice, nick("alice"))
 	st.beginEpoch(0xC300000000000003)
-	log := st.s.OwnerLog().Of("alice")
+	log := st.s.OwnerLog().OfNick("alice")
 	if len(log) < 2 || log[len(log)-1].Kind != turn.Graced || log[len(log)-1].Cause != turn.NodeRemoved || log[len(log)-2].Node != "n1" {
 		t.Errorf("the ownership log ends with %+v", log)
 	}
@@ -197,7 +197,7 @@ func TestNewEpochProcessesLargeStateInBatches(t *testing.T) {
 		t.Errorf("%d names and %d sessions are left", names, sessions)
 	}
 	for i := range many {
-		for _, e := range st.s.OwnerLog().Of(fmt.Sprint("u", i)) {
+		for _, e := range st.s.OwnerLog().OfNick(fmt.Sprint("u", i)) {
 			if e.ID.Sub > 3*TickBudget {
 				t.Fatalf("one step has %d events", e.ID.Sub)
 			}

@@ -37,7 +37,7 @@ func (t *tx) evictForSession(who id.Identity, purpose lease.Purpose) (Answer, bo
 // no session. A new pipe or bot session may evict non-terminal sessions whose node has missed a renewal. A new bot
 // session may also evict other bot sessions.
 func (t *tx) selectSessionsToEvict(who id.Identity, purpose lease.Purpose) ([]lease.Session, bool) {
-	excess := len(t.lease.Of(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
+	excess := len(t.lease.SessionsOf(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
 	if excess <= 0 {
 		return nil, true
 	}
@@ -110,7 +110,7 @@ func (t *tx) evictOldestUsers(n int) bool {
 			continue
 		}
 		t.deleteUserRecords(who, "")
-		for _, k := range t.keys.Of(who) {
+		for _, k := range t.keys.OfUser(who) {
 			t.learned.Forget(t.Turn, k.Print)
 		}
 		if !t.isClusterOperator(who) {
@@ -137,7 +137,7 @@ func (t *tx) trimReadPositions(who id.Identity) bool {
 // positions, drafts, profile, bot mark, login addresses, blocked nicknames and the user record itself. nick is the
 // nickname to show when the user leaves their rooms.
 func (t *tx) deleteUserRecords(who id.Identity, nick string) {
-	for _, name := range t.rooms.Of(who) {
+	for _, name := range t.rooms.OfUser(who) {
 		t.leaveRoom(room.Departure{Participant: room.Participant{Place: name, Who: who}, Nick: nick})
 	}
 	for _, name := range t.rooms.InvitedTo(who) {

@@ -31,8 +31,8 @@ func reusePairingCodes(r *faultyReplica, e Entry) Outcome {
 func admitRemovedKeys(r *faultyReplica, e Entry) Outcome {
 	return r.applyCorrectly(mapProposals(e, func(p Proposal) Proposal {
 		if c, ok := p.Command.(Attach); ok {
-			if owner, admitted := r.s.keys.Who(c.By); c.By != "" && !admitted && owner == c.Identity && len(r.s.keys.Of(owner)) > 0 {
-				c.By = r.s.keys.Of(owner)[0].Print
+			if owner, admitted := r.s.keys.Who(c.By); c.By != "" && !admitted && owner == c.Identity && len(r.s.keys.OfUser(owner)) > 0 {
+				c.By = r.s.keys.OfUser(owner)[0].Print
 				p.Command = c
 			}
 		}

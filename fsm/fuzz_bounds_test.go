@@ -85,8 +85,8 @@ func FuzzRestoredOwnerLogBehavesTheSame(f *testing.F) {
 			if err := kept.Check(id.Index(i + 1)); err != nil {
 				t.Fatal(err)
 			}
-			if n := kept.Len(); n > 1+int(all) || len(kept.Of(key)) > 1+int(perName) {
-				t.Fatalf("%d are kept, %d of %s", n, len(kept.Of(key)), key)
+			if n := kept.Len(); n > 1+int(all) || len(kept.OfNick(key)) > 1+int(perName) {
+				t.Fatalf("%d are kept, %d of %s", n, len(kept.OfNick(key)), key)
 			}
 		}
 	})

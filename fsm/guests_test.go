@@ -40,7 +40,7 @@ func (st *harness) wantGuestDataRemoved() {
 	if _, known := st.s.Users().Get(carol); known {
 		st.t.Error("she is remembered")
 	}
-	if rooms, reads := st.s.Rooms().Of(carol), st.s.Rooms().Reads(carol); len(rooms)+len(reads) > 0 {
+	if rooms, reads := st.s.Rooms().OfUser(carol), st.s.Rooms().Reads(carol); len(rooms)+len(reads) > 0 {
 		st.t.Errorf("she is in %v and has read %v", rooms, reads)
 	}
 	if _, there := st.s.Rooms().Room("#visit"); there {
@@ -126,7 +126,7 @@ func TestGuestStaysInRoomsAfterRename(t *testing.T) {
 	st.mustApply(incA, Claim{guestSession, nick("cara")})
 	st.wantNick("carol", lease.Free, "")
 	st.wantNick("cara", lease.Held, carol)
-	if rooms := st.s.Rooms().Of(carol); len(rooms) != 2 {
+	if rooms := st.s.Rooms().OfUser(carol); len(rooms) != 2 {
 		t.Errorf("she is in %v", rooms)
 	}
 }

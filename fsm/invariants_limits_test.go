@@ -70,7 +70,7 @@ func TestSessionLimitEvictsLeastActiveSession(t *testing.T) {
 	wantEvicted(sessionID(incA, 3), sessionID(incA, 5))
 	st.setSetting(setting.LimitSessions, 1) // a lower limit evicts several sessions at once
 	st.attach(sessionID(incA, 6), alice, nick("alice"))
-	if got := st.s.Lease().Of(alice); len(got) != 1 || got[0] != sessionID(incA, 6) {
+	if got := st.s.Lease().SessionsOf(alice); len(got) != 1 || got[0] != sessionID(incA, 6) {
 		t.Fatalf("left are %v", got)
 	}
 	if got := st.wantNick("alice", lease.Held, alice).Token; got != token {
@@ -149,7 +149,7 @@ func TestUserLimitEvictsLongestOfflineUser(t *testing.T) {
 		if _, ok := st.s.Users().Get(who(1)); ok != (st.s.Level() == 1) {
 			t.Fatalf("the user who left later is remembered: %v", ok)
 		}
-		if got := st.s.Rooms().Of(who(3)); len(got) > 0 {
+		if got := st.s.Rooms().OfUser(who(3)); len(got) > 0 {
 			t.Fatalf("forgotten, and still in %v", got)
 		}
 		if got := st.s.Rooms().Reads(who(3)); len(got) > 0 {
@@ -299,7 +299,7 @@ func TestLoweredLimitDoesNotAffectExistingRooms(t *testing.T) {
 	st.mustApply(incA, Release{Session: sessionID(incA, 1)})
 	st.setSetting(setting.LimitRooms, 1)
 	st.applyObserved(newObserver(st.s), st.nextProposal(incA, Attach{Session: sessionID(incA, 2), Identity: alice, Nick: nick("alice")}))
-	if rooms := st.s.Rooms().Of(alice); len(rooms) != 2 {
+	if rooms := st.s.Rooms().OfUser(alice); len(rooms) != 2 {
 		t.Errorf("she is in %v", rooms)
 	}
 }

@@ -61,7 +61,7 @@ func (c OpenCode) run(t *tx) Answer {
 // number of pending one-time codes for adding a key. The check reserves space for an extra keyring row, because
 // adding a second key also creates a row for the identity's original key.
 func (t *tx) checkKeyLimits(who id.Identity, codes int) (Answer, bool) {
-	if limit := t.setting.Get(setting.LimitKeys); int64(len(t.keys.Of(who))) >= limit {
+	if limit := t.setting.Get(setting.LimitKeys); int64(len(t.keys.OfUser(who))) >= limit {
 		return refuseTooMany(limit), false
 	}
 	if limit := t.setting.Get(setting.LimitAllKeys); int64(t.keys.Len()+codes+1) > limit {
@@ -216,7 +216,7 @@ func (t *tx) checkKeyRemovable(who id.Identity, key id.Fingerprint) (Answer, boo
 	if owner, admitted := t.keys.Who(key); !admitted || owner != who {
 		return refuse(NotThere), false
 	}
-	if len(t.keys.Of(who)) == 1 {
+	if len(t.keys.OfUser(who)) == 1 {
 		return refuse(LastKey), false
 	}
 	return Answer{}, true

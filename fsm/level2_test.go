@@ -144,10 +144,10 @@ func (w *level2Workload) randomNick() lease.Nick {
 
 func (w *level2Workload) randomUserCommand(row, other lease.Session) Command {
 	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomRoom()
-	if rooms := w.s.Rooms().Of(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
+	if rooms := w.s.Rooms().OfUser(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
 		place = oneOf(w, rooms...)
 	}
-	kept, _ := w.s.Drafts().Of(row.Identity)
+	kept, _ := w.s.Drafts().NewestOf(row.Identity)
 	reads := []Position{{s.Number, place, id.Event{Index: w.index, Sub: 1}}}
 	offered := []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}
 	called := other.Identity

@@ -209,7 +209,7 @@ func (w *level3Workload) randomRetentionPeriod() id.Duration {
 
 func (w *level3Workload) randomUserCommand(row lease.Session) Command {
 	s, token, place := row.ID, w.s.Lease().Nick(row.Nick).Token, w.randomRoom()
-	if rooms := w.s.Rooms().Of(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
+	if rooms := w.s.Rooms().OfUser(row.Identity); len(rooms) > 0 && !w.oneIn(5) {
 		place = oneOf(w.level2Workload, rooms...)
 	}
 	other := oneOf(w.level2Workload, append(w.s.Rooms().Members(place), row.Identity)...)

@@ -154,7 +154,7 @@ func TestRecreatedRoomInheritsNoState(t *testing.T) {
 			owner.mustApply(SetReadOnly{Room: name, On: true})
 			owner.mustApply(RoomRetain{Room: name, Retention: id.Day})
 		}
-		old, _ := st.s.Drafts().Of(owner.who)
+		old, _ := st.s.Drafts().NewestOf(owner.who)
 		if !st.s.DraftFits(old) || len(st.s.RemovalNotices(banned.who)) != 1 {
 			t.Fatalf("level %d: the old room has no draft or no news", level)
 		}

@@ -332,7 +332,7 @@ func (c RemoveOperator) run(t *tx) Answer {
 	if _, banned := t.ApplicableBan("", ban.Out, who); banned {
 		t.endBannedSessions(who, "")
 	}
-	for _, name := range slices.Clone(t.rooms.Of(who)) {
+	for _, name := range slices.Clone(t.rooms.OfUser(who)) {
 		if b, banned := t.bans.Get(ban.Key{Place: name, Kind: ban.Out, Subject: string(who)}); banned {
 			t.removeFromRoom(name, who, turn.WasBanned, room.Actor{Who: b.By, Nick: b.ByNick}, b.Reason)
 		}

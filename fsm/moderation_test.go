@@ -109,7 +109,7 @@ func TestLoginAddressesAreRecorded(t *testing.T) {
 	st.mustApply(upgradedIncA, Detach{Session: sessionID(upgradedIncA, 1)})
 	login(3, "192.0.2.3")
 	st.reloadFromSnapshot()
-	origins := st.s.Origins().Of(alice)
+	origins := st.s.Origins().OfUser(alice)
 	if got := fmt.Sprintln(origins.Addresses(), origins.Address(sessionID(upgradedIncA, 2)),
 		origins.Address(sessionID(upgradedIncA, 9))); got != "[192.0.2.2 192.0.2.3] 192.0.2.2 192.0.2.3\n" {
 		t.Error(got)

@@ -21,7 +21,7 @@ func TestNotificationLevelIsResetOnLeavingRoom(t *testing.T) {
 	ivo.mustApply(SetNotify{Room: chess, Level: profile.NotifyMentions})
 	tea.mustApply(SetNotify{Room: chess, Level: profile.NotifyNothing})
 	st.reloadFromSnapshot()
-	if r := st.s.Profiles().Of(ivo.who); r.Notify(chess) != profile.NotifyMentions || r.Notify(room.Lobby) != profile.NotifyNothing {
+	if r := st.s.Profiles().OfUser(ivo.who); r.Notify(chess) != profile.NotifyMentions || r.Notify(room.Lobby) != profile.NotifyNothing {
 		t.Errorf("ivo has %v", r.Quiet)
 	}
 	ivo.mustApply(Part{Room: chess})

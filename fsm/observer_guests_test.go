@@ -37,12 +37,12 @@ func (o *observer) checkGuestCleanup(t *observedEntry) {
 		}
 	}
 	for _, who := range t.s.Users().Guests() {
-		if len(t.s.Lease().Of(who)) == 0 {
+		if len(t.s.Lease().SessionsOf(who)) == 0 {
 			o.recordViolation(neverLate, "%s, a guest, is remembered", who)
 		}
 	}
 	for _, r := range t.s.Profiles().Rows() {
-		if r.ID.Guest() && len(t.s.Lease().Of(r.ID)) == 0 {
+		if r.ID.Guest() && len(t.s.Lease().SessionsOf(r.ID)) == 0 {
 			o.recordViolation(neverLate, "%s, a guest, is gone and has set %v", r.ID, r.Values)
 		}
 	}

@@ -184,7 +184,7 @@ func (o *observer) checkProfiles(t *observedEntry) {
 			delete(o.preferences, at)
 			continue
 		}
-		if got, _ := t.s.Profiles().Of(at.who).Own(profile.Name(at.name)); got != text {
+		if got, _ := t.s.Profiles().OfUser(at.who).Own(profile.Name(at.name)); got != text {
 			o.recordViolation(acked, "%s has %q for %s, and was told %q", at.who, got, at.name, text)
 		}
 	}
@@ -194,7 +194,7 @@ func (o *observer) checkProfiles(t *observedEntry) {
 			continue
 		}
 		for other, on := range ignored {
-			if t.s.Profiles().Of(who).Ignoring(other) != on {
+			if t.s.Profiles().OfUser(who).Ignoring(other) != on {
 				o.recordViolation(acked, "%s ignores %s: %v, and was told %v", who, other, !on, on)
 			}
 		}

@@ -33,7 +33,7 @@ func (o *observer) checkPushTopics(t *observedEntry) {
 		}
 		_, deleted := t.deletedUsers[who]
 		_, known := t.s.Users().Get(who)
-		switch now := t.s.Profiles().Of(who); {
+		switch now := t.s.Profiles().OfUser(who); {
 		case mayEnd, deleted, !known:
 		case now.PushTopic != topic && (o.previous.level >= 7 || !lostKey):
 			o.recordViolation(acked, "%s has the push topic %q, and was told %q", who, now.PushTopic, topic)

@@ -185,15 +185,15 @@ func measureLimitUsage(s *State) map[string]limitUsage {
 		if s.Level() < 2 { // checkNickLimit and checkGraceLimit have the rules of the later levels
 			all["names of "+string(who)] = limitUsage{len(s.Lease().Owned(who)), setting.LimitNames}
 		}
-		all["sessions of "+string(who)] = limitUsage{len(s.Lease().Of(who)), setting.LimitSessions}
-		all["changes of "+n.Nick.Key] = limitUsage{len(s.OwnerLog().Of(n.Nick.Key)), setting.LimitNameTrail}
+		all["sessions of "+string(who)] = limitUsage{len(s.Lease().SessionsOf(who)), setting.LimitSessions}
+		all["changes of "+n.Nick.Key] = limitUsage{len(s.OwnerLog().OfNick(n.Nick.Key)), setting.LimitNameTrail}
 	}
 	for _, k := range s.Keys().Moved() { // includes users who own no nickname
-		all["keys of "+string(k.Who)] = limitUsage{len(s.Keys().Of(k.Who)), setting.LimitKeys}
+		all["keys of "+string(k.Who)] = limitUsage{len(s.Keys().OfUser(k.Who)), setting.LimitKeys}
 	}
 	for _, r := range s.Rooms().Rooms() {
 		for _, who := range s.Rooms().Members(r.Name) {
-			all["rooms of "+string(who)] = limitUsage{len(s.Rooms().Of(who)), setting.LimitRooms}
+			all["rooms of "+string(who)] = limitUsage{len(s.Rooms().OfUser(who)), setting.LimitRooms}
 		}
 		all["bans of "+r.Name] = limitUsage{s.Bans().Size(r.Name), setting.LimitRoomBans}
 		all["invitations to "+r.Name] = limitUsage{len(s.Rooms().Invited(r.Name)), setting.LimitInvitations}

@@ -13,7 +13,7 @@ import (
 // formatOwnerLog formats the ownership log of a nickname as "kind.reason" pairs, oldest first.
 func formatOwnerLog(s *State, key string) string {
 	var all []string
-	for _, e := range s.OwnerLog().Of(key) {
+	for _, e := range s.OwnerLog().OfNick(key) {
 		all = append(all, fmt.Sprintf("%d.%d", e.Kind, e.Cause))
 	}
 	return strings.Join(all, " ")
@@ -38,7 +38,7 @@ func TestNickOwnershipLogRecordsEveryChange(t *testing.T) {
 		{turn.Granted, turn.WasFree}, {turn.Attached, turn.ItsOwner}, {turn.Detached, turn.NodeExited},
 		{turn.Detached, turn.ByOperator}, {turn.Graced, turn.ByOperator}, {turn.Freed, turn.GraceOver}, {turn.Granted, turn.WasFree},
 	}
-	got := st.s.OwnerLog().Of("alice")
+	got := st.s.OwnerLog().OfNick("alice")
 	if len(got) != len(want) {
 		t.Fatalf("the log is %+v", got)
 	}

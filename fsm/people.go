@@ -98,7 +98,7 @@ func (c SetIgnored) run(t *tx) Answer {
 	if _, known := t.users.Get(c.Who); c.Who.Guest() && !known {
 		return refuse(NoSuchNick)
 	}
-	mine := t.profiles.Of(s.Identity)
+	mine := t.profiles.OfUser(s.Identity)
 	if limit := t.setting.Get(setting.LimitIgnored); c.On && !mine.Ignoring(c.Who) && int64(len(mine.Ignores)) >= limit {
 		return refuseTooMany(limit)
 	}
@@ -208,7 +208,7 @@ type Away struct {
 // idle. Sessions of exec commands are ignored. A user who has only exec sessions, or no live session, is offline
 // rather than away.
 func (s *State) Away(who id.Identity) (Away, bool) {
-	live := s.lease.Connections(s.lease.Of(who))
+	live := s.lease.Connections(s.lease.SessionsOf(who))
 	if len(live) == 0 {
 		return Away{}, false
 	}

@@ -25,7 +25,7 @@ func TestPreferencesAreSharedAcrossTerminals(t *testing.T) {
 	st.wantEvents()
 	st.mustApply(incB, SetOwn{b, tok, profile.Zone, "Europe/Berlin"})
 	st.reloadFromSnapshot()
-	row := st.s.Profiles().Of(alice)
+	row := st.s.Profiles().OfUser(alice)
 	if row.Get(profile.Bell) != profile.Off || row.Get(profile.Zone) != "Europe/Berlin" || row.Get(profile.Joins) != profile.On {
 		t.Fatalf("%+v", row)
 	}
@@ -72,7 +72,7 @@ func TestPreferenceChangesRequireCurrentFencingToken(t *testing.T) {
 	st.mustApply(incA, Release{Session: a})
 	st.wantRefused(incA, SetOwn{a, tok, profile.Bell, profile.On}, NoSession)
 	st.wantRefused(incA, SetIdle{a, true, 0}, NoSession)
-	if st.s.Profiles().Of(alice).Get(profile.Bell) != profile.Off {
+	if st.s.Profiles().OfUser(alice).Get(profile.Bell) != profile.Off {
 		t.Fatal("she has left, and her profile with her")
 	}
 }
@@ -88,7 +88,7 @@ func TestIgnoreListEntrySurvivesRename(t *testing.T) {
 	st.wantEvents()
 	st.mustApply(incB, Claim{b, nick("robert")})
 	st.reloadFromSnapshot()
-	if !st.s.Profiles().Of(alice).Ignoring(bob) || st.s.Profiles().Of(bob).Ignoring(alice) {
+	if !st.s.Profiles().OfUser(alice).Ignoring(bob) || st.s.Profiles().OfUser(bob).Ignoring(alice) {
 		t.Fatal("alice ignores bob, and he does not ignore her")
 	}
 	st.wantRefused(incA, SetIgnored{a, tok, alice, true}, BadName)
@@ -135,10 +135,10 @@ func TestProfileIsEvictedWithItsUser(t *testing.T) {
 	if _, known := st.s.Users().Get(who(3)); known {
 		t.Fatal("3 is remembered")
 	}
-	if r := st.s.Profiles().Of(who(3)); len(r.Values)+len(r.Ignores) > 0 || st.s.Profiles().Len() != 9 {
+	if r := st.s.Profiles().OfUser(who(3)); len(r.Values)+len(r.Ignores) > 0 || st.s.Profiles().Len() != 9 {
 		t.Fatalf("forgotten, and still has %+v of %d", r, st.s.Profiles().Len())
 	}
-	if !st.s.Profiles().Of(who(2)).Ignoring(who(3)) {
+	if !st.s.Profiles().OfUser(who(2)).Ignoring(who(3)) {
 		t.Fatal("3 is not ignored any more")
 	}
 }

@@ -48,7 +48,7 @@ func (t *tx) applyReadPositions(inc id.Incarnation, ps []Position) {
 // markOtherTerminalsBehind adds the other terminal sessions of reader's user to Outcome.Overtaken, because reader has
 // advanced the user's read position.
 func (t *tx) markOtherTerminalsBehind(reader lease.Session) {
-	for _, sid := range t.lease.Of(reader.Identity) {
+	for _, sid := range t.lease.SessionsOf(reader.Identity) {
 		if other, _ := t.lease.Session(sid); sid != reader.ID && !other.For.Program() {
 			t.overtaken = append(t.overtaken, sid)
 		}

@@ -52,10 +52,10 @@ func (c SetPush) run(t *tx) Answer {
 		return refuse(NotAllowed)
 	case t.isUserDataFull():
 		return refuse(Full)
-	case t.profiles.Of(s.Identity).PushTopicExposed:
+	case t.profiles.OfUser(s.Identity).PushTopicExposed:
 		t.profiles.SetPush(t.Turn, s.Identity, c.Value, c.Topic)
 	default:
-		t.profiles.SetPush(t.Turn, s.Identity, c.Value, cmp.Or(t.profiles.Of(s.Identity).PushTopic, c.Topic))
+		t.profiles.SetPush(t.Turn, s.Identity, c.Value, cmp.Or(t.profiles.OfUser(s.Identity).PushTopic, c.Topic))
 	}
 	return okWithEvent(t.Emit(turn.Event{
 		Kind: turn.ProfileChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Key: string(profile.Push), Text: c.Value,
@@ -65,7 +65,7 @@ func (c SetPush) run(t *tx) Answer {
 // distrustPushTopic marks the topic of a user who has lost a key as exposed, because the thief of a key or certificate
 // may know it. Below level 6 it deletes the topic.
 func (t *tx) distrustPushTopic(who id.Identity) {
-	switch prefs := t.profiles.Of(who); {
+	switch prefs := t.profiles.OfUser(who); {
 	case t.meta.level < 6:
 		t.revokePushTopic(who)
 	case prefs.PushTopic != "" && !prefs.PushTopicExposed:
@@ -76,7 +76,7 @@ func (t *tx) distrustPushTopic(who id.Identity) {
 
 // revokePushTopic deletes a user's topic. The preference stays, so that the user can be told that push has stopped.
 func (t *tx) revokePushTopic(who id.Identity) {
-	prefs := t.profiles.Of(who)
+	prefs := t.profiles.OfUser(who)
 	if prefs.PushTopic == "" { // always true below level 5
 		return
 	}

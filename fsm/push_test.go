@@ -11,7 +11,7 @@ import (
 
 func (u testUser) wantPush(value, topic string) {
 	u.st.t.Helper()
-	if got := u.st.s.Profiles().Of(u.who); got.Get(profile.Push) != value || got.PushTopic != topic {
+	if got := u.st.s.Profiles().OfUser(u.who); got.Get(profile.Push) != value || got.PushTopic != topic {
 		u.st.t.Errorf("push is %q with the topic %q, want %q and %q", got.Get(profile.Push), got.PushTopic, value, topic)
 	}
 }
@@ -99,7 +99,7 @@ func TestPushTopicOutlivesKeyAndFromLevel7Lockout(t *testing.T) {
 			}
 			st.reloadFromSnapshot()
 			kept := level >= c.keptFrom
-			if got := st.s.Profiles().Of(alice); (got.PushTopic == "first") != kept || got.PushTopicExposed != kept || !kept && got.PushTopic != "" {
+			if got := st.s.Profiles().OfUser(alice); (got.PushTopic == "first") != kept || got.PushTopicExposed != kept || !kept && got.PushTopic != "" {
 				t.Errorf("at level %d, after %#v: %+v", level, c.losses, got)
 			}
 			if !kept {

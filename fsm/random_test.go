@@ -220,7 +220,7 @@ func (g *logGenerator) randomAttach(from id.Incarnation) Attach {
 // randomUserKey returns a random key, which usually belongs to the session's user.
 func (g *logGenerator) randomUserKey(s id.Session) id.Fingerprint {
 	if row, ok := g.s.Lease().Session(s); ok && !g.oneIn(4) {
-		if keys := g.s.Keys().Of(row.Identity); len(keys) > 0 {
+		if keys := g.s.Keys().OfUser(row.Identity); len(keys) > 0 {
 			return keys[g.intN(len(keys), "key")].Print
 		}
 	}
@@ -257,7 +257,7 @@ func (g *logGenerator) randomKeyCommand(s id.Session) Command {
 	}
 	if moved := g.s.Keys().Moved(); len(moved) > 0 && !g.oneIn(3) {
 		k := moved[g.intN(len(moved), "moved")]
-		for _, sid := range g.s.Lease().Of(k.Who) {
+		for _, sid := range g.s.Lease().SessionsOf(k.Who) {
 			if sid.Incarnation == s.Incarnation {
 				return RemoveKey{sid, g.randomToken(sid), k.Print}
 			}
@@ -409,7 +409,7 @@ func (g *logGenerator) randomLevel2Command(from id.Incarnation) Command {
 	if g.mix == mixKeys || g.oneIn(4) {
 		if who, key := g.randomIdentity(), g.randomIdentity().First(); g.oneIn(2) {
 			return AssignKey{who, key, alice}
-		} else if keys := g.s.Keys().Of(who); len(keys) > 1 && !g.oneIn(4) {
+		} else if keys := g.s.Keys().OfUser(who); len(keys) > 1 && !g.oneIn(4) {
 			return g.randomKeyRemoval(who, keys[g.intN(len(keys), "key")].Print)
 		} else {
 			return g.randomKeyRemoval(who, key)
@@ -422,7 +422,7 @@ func (g *logGenerator) randomLevel2Command(from id.Incarnation) Command {
 		return g.randomAdminCommand(g.randomSession(from))
 	}
 	if s := g.randomSession(from); g.oneIn(2) {
-		if d, has := g.s.Drafts().Of(g.randomIdentity()); has && g.oneIn(2) {
+		if d, has := g.s.Drafts().NewestOf(g.randomIdentity()); has && g.oneIn(2) {
 			return TakeDraft{s, g.randomToken(s), d.Kept}
 		}
 		return KeepDraft{s, g.randomToken(s), draft.Text{Place: g.randomRoom(), Lines: make([]string, g.intN(3, "lines"))}}
@@ -538,7 +538,7 @@ func (g *logGenerator) randomEditOrReaction(s id.Session, k int) Command {
 func (g *logGenerator) randomModerationCommand(s id.Session) Command {
 	token, room, who := g.randomToken(s), []string{"#r1", "#r2", "#lobby"}[g.intN(3, "room")], g.randomIdentity()
 	if row, ok := g.s.Lease().Session(s); ok && !g.oneIn(4) { // usually select a room that the user is in
-		if of := g.s.Rooms().Of(row.Identity); len(of) > 0 {
+		if of := g.s.Rooms().OfUser(row.Identity); len(of) > 0 {
 			room = of[g.intN(len(of), "of")]
 		}
 	}
@@ -589,7 +589,7 @@ func (g *logGenerator) randomOnlineUserCommand(from id.Incarnation) Command {
 		return Attach{Session: sessionID(from, uint64(1+g.intN(6, "session"))), Identity: who, Nick: numberedNick(2 * n)}
 	}
 	row := online[g.intN(len(online), "here")]
-	s, token, of := row.ID, g.s.Lease().Nick(row.Nick).Token, g.s.Rooms().Of(row.Identity)
+	s, token, of := row.ID, g.s.Lease().Nick(row.Nick).Token, g.s.Rooms().OfUser(row.Identity)
 	switch k := g.intN(16, "among people"); {
 	case len(of) < 2 && k < 4:
 		return g.randomJoin(s, token, []string{"#r1", "#r2", "#r3"}[g.intN(3, "into")])

@@ -16,18 +16,18 @@ func dumpQueryResults(s *State) string {
 	due, hasDue := s.Due()
 	out := fmt.Sprintln(dumpVisibleState(s), s.Check(), s.Time(), s.Clock(), s.Term(), due, hasDue, s.Restless())
 	for _, who := range []id.Identity{alice, bob, "SHA256:carol", "SHA256:dave", "SHA256:eve"} {
-		draft, _ := s.Drafts().Of(who)
+		draft, _ := s.Drafts().NewestOf(who)
 		mark, _ := s.Bots().Get(who)
 		out += fmt.Sprintln(draft, mark)
 		weakest := s.Lease().WeakestFirst(who)
 		person, known := s.Users().Get(who)
-		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().Of(who), weakest, person, known)
-		out += fmt.Sprintln(s.Rooms().Of(who), s.Rooms().Reads(who))
+		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().SessionsOf(who), weakest, person, known)
+		out += fmt.Sprintln(s.Rooms().OfUser(who), s.Rooms().Reads(who))
 		for n := range 10 {
 			conflict, _ := s.Lease().Conflict(numberedNick(n), who)
 			out += fmt.Sprintln(conflict)
 		}
-		for _, p := range append(s.Rooms().Reads(who), s.Rooms().Of(who)...) {
+		for _, p := range append(s.Rooms().Reads(who), s.Rooms().OfUser(who)...) {
 			out += fmt.Sprintln(p, s.Rooms().ReadAt(participant(p, who)), s.History().Last(p, 1000))
 		}
 	}

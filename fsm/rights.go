@@ -214,7 +214,7 @@ func (s *State) isMutedOrUnregistered(place string, who id.Identity, a *Answer) 
 // isDirectMessageDenied reports whether the recipient's preferences reject direct messages and invitations from the
 // sender. If so, it stores the refusal in *a. Cluster operators can contact every user.
 func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
-	policy, set := s.profiles.Of(to).Own(profile.Private)
+	policy, set := s.profiles.OfUser(to).Own(profile.Private)
 	if !set || policy == profile.Everyone || from == to || s.isClusterOperator(from) ||
 		(policy == profile.Registered && s.hasRegisteredNick(from)) || s.hasPrivateContactWith(to, from) {
 		return false
@@ -226,7 +226,7 @@ func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
 // hasPrivateContactWith reports whether a user shares a private room with another user or has sent them a direct
 // message. A shared public room does not count, because any user can join it.
 func (s *State) hasPrivateContactWith(who, other id.Identity) bool {
-	for _, name := range s.rooms.Of(who) {
+	for _, name := range s.rooms.OfUser(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {
 			return true
 		}
@@ -310,7 +310,7 @@ func (t *tx) lastNick(who id.Identity) string {
 
 // ensureInRoom adds a user to the lobby if they are not in any room.
 func (t *tx) ensureInRoom(who id.Identity, nick string) {
-	if len(t.rooms.Of(who)) == 0 {
+	if len(t.rooms.OfUser(who)) == 0 {
 		t.enterRoom(room.Participant{Place: room.Lobby, Who: who}, [2]string{}, nick)
 	}
 }

@@ -73,7 +73,7 @@ func (c Join) run(t *tx) Answer {
 	if t.rooms.In(c.Room, s.Identity) {
 		return Answer{Code: OK}
 	}
-	if limit := t.setting.Get(setting.LimitRooms); int64(len(t.rooms.Of(s.Identity))) >= limit {
+	if limit := t.setting.Get(setting.LimitRooms); int64(len(t.rooms.OfUser(s.Identity))) >= limit {
 		return refuseTooMany(limit)
 	}
 	if a, ok := t.checkRoomAccess(c.Room, s.Identity); !ok {

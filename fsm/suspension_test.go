@@ -100,7 +100,7 @@ func TestSuspensionLosesNoKeyRightOrPushTopic(t *testing.T) {
 		access := func() string {
 			s := st.s
 			name, _ := s.TeamNick(alice)
-			return fmt.Sprintf("%+v", []any{s.ListedKeys(), s.Keys().Of(alice), s.Members().Operators(), name, s.IsRoomOperator(chess, alice), s.Profiles().Rows()})
+			return fmt.Sprintf("%+v", []any{s.ListedKeys(), s.Keys().OfUser(alice), s.Members().Operators(), name, s.IsRoomOperator(chess, alice), s.Profiles().Rows()})
 		}
 		before := access()
 		st.restoreAs("c2", true)

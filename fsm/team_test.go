@@ -112,7 +112,7 @@ func TestLeavingTeamRevokesAccessButRetainsAccount(t *testing.T) {
 	st.wantRefused(upgradedIncA, AddKey{tablet, keyring.Proof{1}}, NoSuchCode)
 	st.wantRefused(upgradedIncA, LeaveTeam{Who: alice}, NotThere)
 	st.wantStoredRoomOperators(alice)
-	if keys := st.s.Keys().Of(alice); len(keys) != 2 {
+	if keys := st.s.Keys().OfUser(alice); len(keys) != 2 {
 		t.Errorf("her keys are %v", keys)
 	}
 }
@@ -134,7 +134,7 @@ func TestRetiredOrDisownedKeyLosesAllAccess(t *testing.T) {
 		st := newHarnessWithPhone(t, 6)
 		st.mustApply(upgradedIncA, c)
 		st.reloadFromSnapshot()
-		if len(st.s.Lease().Of(alice)) > 0 || !st.s.UnlistedKey(phone) || !st.s.Profiles().Of(alice).PushTopicExposed || st.s.Keys().Codes() > 0 {
+		if len(st.s.Lease().SessionsOf(alice)) > 0 || !st.s.UnlistedKey(phone) || !st.s.Profiles().OfUser(alice).PushTopicExposed || st.s.Keys().Codes() > 0 {
 			t.Errorf("%T has left a session, a listing, a trusted push topic or a code", c)
 		}
 		st.wantRefused(upgradedIncA, c, NotThere)
@@ -194,7 +194,7 @@ func TestUserWithoutKeyBreaksInvariantBelowLevel6(t *testing.T) {
 	st := newHarnessWithPhone(t, 5)
 	st.mustApply(upgradedIncA, RevokeKey{Who: alice, Key: phone})
 	st.mustApply(upgradedIncA, Disallow{Identity: alice})
-	st.s.keys.Remove(&st.s.turn, st.s.keys.Of(alice)[0], 1, keyring.Change{})
+	st.s.keys.Remove(&st.s.turn, st.s.keys.OfUser(alice)[0], 1, keyring.Change{})
 	if st.s.Invariants() == nil {
 		t.Error("the state counts as valid")
 	}

@@ -74,7 +74,7 @@ func (w *storyRunner) formatEvent(e turn.Event) string {
 	case turn.ProfileChanged:
 		return fmt.Sprintf("%s has %s set to %q", who, e.Key, e.Text)
 	case turn.IgnoresChanged:
-		if w.s.Profiles().Of(e.Identity).Ignoring(e.To) {
+		if w.s.Profiles().OfUser(e.Identity).Ignoring(e.To) {
 			return fmt.Sprintf("%s ignores %s", who, formatIdentity(e.To))
 		}
 		return fmt.Sprintf("%s does not ignore %s", who, formatIdentity(e.To))

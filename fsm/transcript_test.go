@@ -209,7 +209,7 @@ func (w *storyRunner) runQuery(line string) (bool, []string) {
 		return true, append(all, fmt.Sprintf("%d names", len(all)))
 	case len(m) == 3 && m[0] == "keys" && m[1] == "of":
 		var all []string
-		for _, k := range w.s.Keys().Of(id.Identity("SHA256:" + strings.TrimSuffix(m[2], "?"))) {
+		for _, k := range w.s.Keys().OfUser(id.Identity("SHA256:" + strings.TrimSuffix(m[2], "?"))) {
 			all = append(all, strings.TrimPrefix(string(k.Print), "SHA256:"))
 		}
 		return true, all

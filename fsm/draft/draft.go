@@ -131,8 +131,8 @@ func New() *Table {
 	}
 }
 
-// Of returns the newest draft of an identity.
-func (t *Table) Of(who id.Identity) (Draft, bool) {
+// NewestOf returns the newest draft of an identity.
+func (t *Table) NewestOf(who id.Identity) (Draft, bool) {
 	r, ok := t.drafts.Get(who)
 	return r.Draft, ok
 }

@@ -28,8 +28,8 @@ func TestOldestDraftsAreEvictedAtMemoryLimit(t *testing.T) {
 			if err := tab.Check(id.Index(capacity + 10)); err != nil {
 				t.Error(err)
 			}
-			_, dropped := tab.Of(who(10))
-			_, kept := tab.Of(who(11))
+			_, dropped := tab.NewestOf(who(10))
+			_, kept := tab.NewestOf(who(11))
 			if dropped || !kept || tab.drafts.Len() != capacity {
 				t.Errorf("%d drafts of %d bytes are kept, want the newest %d", tab.drafts.Len(), size, capacity)
 			}

@@ -125,9 +125,9 @@ func (t *Table) Who(fingerprint id.Fingerprint) (id.Identity, bool) {
 // Key returns the row for a fingerprint, if there is one.
 func (t *Table) Key(fingerprint id.Fingerprint) (Key, bool) { return t.keys.Get(fingerprint) }
 
-// Of returns the keys that authenticate an identity, in the order in which they were added. The identity's first key
+// OfUser returns the keys that authenticate an identity, in the order in which they were added. The identity's first key
 // comes first, unless it was removed. The result is empty if Disown has taken the last key.
-func (t *Table) Of(who id.Identity) []Key {
+func (t *Table) OfUser(who id.Identity) []Key {
 	if len(t.keysByIdentity[who]) == 0 {
 		return []Key{{Print: who.First(), Who: who}}
 	}
@@ -397,7 +397,7 @@ func (t *Table) Check() error {
 // CheckKeysLeft returns an error if an identity has no key, which only Disown can cause.
 func (t *Table) CheckKeysLeft() error {
 	for _, k := range t.keys.Sorted() {
-		if k.Removed && len(t.Of(k.Who)) == 0 {
+		if k.Removed && len(t.OfUser(k.Who)) == 0 {
 			return fmt.Errorf("keyring: %s has no key left of %d", k.Who, len(t.keysByIdentity[k.Who]))
 		}
 	}

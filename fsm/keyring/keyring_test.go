@@ -31,7 +31,7 @@ func TestUnknownKeyMapsToItsOwnIdentity(t *testing.T) {
 	if who, ok := tab.Who("SHA256:k"); !ok || who != "SHA256:k" {
 		t.Errorf("it is %s's: %v", who, ok)
 	}
-	if all := tab.Of(alice); len(all) != 1 || all[0].Print != alice.First() {
+	if all := tab.OfUser(alice); len(all) != 1 || all[0].Print != alice.First() {
 		t.Errorf("she has %+v", all)
 	}
 }
@@ -39,7 +39,7 @@ func TestUnknownKeyMapsToItsOwnIdentity(t *testing.T) {
 func TestKeysAreInOrderOfAddition(t *testing.T) {
 	tab, tn := newTableWithKeys("SHA256:z", "SHA256:b")
 	var got []id.Fingerprint
-	for _, k := range tab.Of(alice) {
+	for _, k := range tab.OfUser(alice) {
 		got = append(got, k.Print)
 	}
 	if len(got) != 3 || got[0] != alice.First() || got[1] != "SHA256:z" || got[2] != "SHA256:b" {
@@ -95,7 +95,7 @@ func TestKeysSurviveSnapshot(t *testing.T) {
 	if err := restored.Check(); err != nil {
 		t.Fatal(err)
 	}
-	if c, ok := restored.Code(Proof{9}, tn.Now); !ok || c.Who != alice || len(restored.Of(alice)) != 2 || restored.Len() != 3 {
+	if c, ok := restored.Code(Proof{9}, tn.Now); !ok || c.Who != alice || len(restored.OfUser(alice)) != 2 || restored.Len() != 3 {
 		t.Errorf("came back as %+v", restored)
 	}
 }
@@ -124,7 +124,7 @@ func TestIndexesMatchRestoredTable(t *testing.T) {
 					tab.Redeem(tn, code, fingerprint)
 				}
 			case 3:
-				if k, known := tab.Key(fingerprint); known && admitted && len(tab.Of(owner)) > 1 {
+				if k, known := tab.Key(fingerprint); known && admitted && len(tab.OfUser(owner)) > 1 {
 					tab.Remove(tn, k, 1, Change{})
 				}
 			case 4:

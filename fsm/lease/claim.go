@@ -207,7 +207,7 @@ func (t *Table) Release(tn *turn.Turn, s Session, keep Keep, reason turn.Cause) 
 // Drop ends all sessions of an identity that authenticated with the given key. It is called when the key is removed.
 // Nicknames left without sessions enter their grace period.
 func (t *Table) Drop(tn *turn.Turn, who id.Identity, key id.Fingerprint, keep Keep) {
-	for _, sid := range t.Of(who) {
+	for _, sid := range t.SessionsOf(who) {
 		if s, _ := t.sessions.Get(sid); s.Print() == key {
 			t.Detach(tn, s, keep, turn.KeyGone)
 		}
@@ -299,7 +299,7 @@ func (t *Table) Touch(tn *turn.Turn, s Session) {
 // WeakestFirst returns the live sessions of an identity, least recently active first. Sessions are ordered by the
 // last renewal of their node's lease, and then by their own last command.
 func (t *Table) WeakestFirst(who id.Identity) (all []Session) {
-	for _, sid := range t.Of(who) {
+	for _, sid := range t.SessionsOf(who) {
 		s, _ := t.sessions.Get(sid)
 		all = append(all, s)
 	}

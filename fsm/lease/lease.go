@@ -90,8 +90,8 @@ func (t *Table) Carried(inc id.Incarnation) int { return len(t.ix.sessionsByInca
 // Guests returns the number of guest sessions.
 func (t *Table) Guests() int { return len(t.ix.guests) }
 
-// Of returns the live sessions of an identity, in order.
-func (t *Table) Of(who id.Identity) []id.Session {
+// SessionsOf returns the live sessions of an identity, in order.
+func (t *Table) SessionsOf(who id.Identity) []id.Session {
 	var live []id.Session
 	for _, s := range t.ix.sessionsByIdentity[who] {
 		if t.Live(s.Incarnation) {
@@ -101,8 +101,8 @@ func (t *Table) Of(who id.Identity) []id.Session {
 	return live
 }
 
-// AllOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not removed yet.
-func (t *Table) AllOf(who id.Identity) []id.Session { return t.ix.sessionsByIdentity[who] }
+// AllSessionsOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not removed yet.
+func (t *Table) AllSessionsOf(who id.Identity) []id.Session { return t.ix.sessionsByIdentity[who] }
 
 // Owned returns the keys of all nicknames that an identity owns, in any state, in byte order.
 func (t *Table) Owned(who id.Identity) []string { return t.ix.namesByOwner[who] }

@@ -96,8 +96,8 @@ func New() *Table {
 	}
 }
 
-// Of returns the recorded logins of an identity.
-func (t *Table) Of(who id.Identity) UserLogins {
+// OfUser returns the recorded logins of an identity.
+func (t *Table) OfUser(who id.Identity) UserLogins {
 	p, _ := t.users.Get(who)
 	return p
 }
@@ -113,7 +113,7 @@ func (t *Table) In(group int) (all []UserLogins) {
 // Note records a login. It retains the identity's earlier logins only if their sessions are still open.
 func (t *Table) Note(tn *turn.Turn, who id.Identity, l Login, isOpen func(id.Session) bool) {
 	p := UserLogins{Who: who, Noted: tn.Index}
-	for _, old := range t.Of(who).Logins {
+	for _, old := range t.OfUser(who).Logins {
 		if old.Session != l.Session && isOpen(old.Session) && len(p.Logins) < maxLogins-1 {
 			p.Logins = append(p.Logins, old)
 		}

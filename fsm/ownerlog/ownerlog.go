@@ -61,8 +61,8 @@ func (t *Table) Add(tn *turn.Turn, key string, en Entry, lim boundedlog.Limits) 
 	t.Append(tn, key, en, lim)
 }
 
-// Of returns the ownership log of a nickname, oldest first. Callers must not modify the slice.
-func (t *Table) Of(key string) []Entry { return t.After(key, id.Event{}) }
+// OfNick returns the ownership log of a nickname, oldest first. Callers must not modify the slice.
+func (t *Table) OfNick(key string) []Entry { return t.After(key, id.Event{}) }
 
 // Forget removes the identity's entries from the logs of all nicknames.
 func (t *Table) Forget(tn *turn.Turn, who id.Identity) {

@@ -56,7 +56,7 @@ func (r Row) findQuietRoom(room string) (int, bool) {
 
 // SetNotify sets an identity's notification level for a room, and reports whether the level changed.
 func (t *Table) SetNotify(tn *turn.Turn, who id.Identity, room string, level Notify) bool {
-	r := t.Of(who)
+	r := t.OfUser(who)
 	if r.Notify(room) == level {
 		return false
 	}

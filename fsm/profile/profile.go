@@ -114,8 +114,8 @@ func New() *Table {
 	}
 }
 
-// Of returns the profile of an identity. Callers must not modify it.
-func (t *Table) Of(who id.Identity) Row {
+// OfUser returns the profile of an identity. Callers must not modify it.
+func (t *Table) OfUser(who id.Identity) Row {
 	r, ok := t.rows.Get(who)
 	if !ok {
 		return Row{ID: who}
@@ -135,7 +135,7 @@ func (t *Table) Len() int { return t.rows.Len() }
 // Set stores a preference value for an identity, or restores the default if the text is empty. The caller must have
 // validated the value with Definition.Allows. Set reports whether anything changed.
 func (t *Table) Set(tn *turn.Turn, who id.Identity, v Value) bool {
-	r := t.Of(who)
+	r := t.OfUser(who)
 	i, found := r.findValue(v.Name)
 	switch {
 	case found && r.Values[i].Text == v.Text, !found && v.Text == "":
@@ -155,7 +155,7 @@ func (t *Table) Set(tn *turn.Turn, who id.Identity, v Value) bool {
 // Ignore adds the identity other to a user's ignore list, or removes it from the list if on is false. It reports
 // whether the list changed.
 func (t *Table) Ignore(tn *turn.Turn, who, other id.Identity, on bool) bool {
-	r := t.Of(who)
+	r := t.OfUser(who)
 	i, found := slices.BinarySearch(r.Ignores, other)
 	switch {
 	case found == on:

@@ -111,7 +111,7 @@ func TestProfilesAgreeWithModel(t *testing.T) {
 			rt.Fatalf("those who ignore guests are %v, rebuilt %v", tab.guestIgnoredBy, restored.guestIgnoredBy)
 		}
 		for _, p := range users {
-			r := restored.Of(p)
+			r := restored.OfUser(p)
 			for _, name := range []Name{Bell, Joins, Clock} {
 				def, _ := Define(name)
 				want := values[fmt.Sprint(p, name)]
@@ -141,7 +141,7 @@ func TestRowsAreReplacedNotModified(t *testing.T) {
 		tab.Ignore(tn, "a", id.Identity(fmt.Sprint("x", i)), true)
 	}
 	tab.Set(tn, "a", Value{Bell, Off})
-	row, clone := tab.Of("a"), tabletest.Clone(tab.Parts())
+	row, clone := tab.OfUser("a"), tabletest.Clone(tab.Parts())
 	before := fmt.Sprint(row, clone())
 	tab.Ignore(tn, "a", "x1", false)
 	tab.Ignore(tn, "a", "x0", true)

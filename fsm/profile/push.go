@@ -14,11 +14,11 @@ func (r *Row) serializePushTopicExposed(x *wire.Coder) { x.Bool(&r.PushTopicExpo
 // SetPush stores an identity's "push" preference and topic. The topic must be empty if the value is empty, and must not
 // be an exposed one.
 func (t *Table) SetPush(tn *turn.Turn, who id.Identity, value, topic string) {
-	if t.Of(who).PushTopicExposed {
+	if t.OfUser(who).PushTopicExposed {
 		t.SetPushTopicExposed(tn, who, false)
 	}
 	t.Set(tn, who, Value{Push, value})
-	r := t.Of(who)
+	r := t.OfUser(who)
 	r.PushTopic = topic
 	t.put(tn, r)
 	r.serializePushTopic(tn.Journal.Put(table.PushTopics))
@@ -26,7 +26,7 @@ func (t *Table) SetPush(tn *turn.Turn, who id.Identity, value, topic string) {
 
 // SetPushTopicExposed sets Row.PushTopicExposed for an identity that has a topic.
 func (t *Table) SetPushTopicExposed(tn *turn.Turn, who id.Identity, exposed bool) {
-	r := t.Of(who)
+	r := t.OfUser(who)
 	r.PushTopicExposed = exposed
 	t.put(tn, r)
 	r.serializePushTopicExposed(tn.Journal.Put(table.ExposedPushTopics))

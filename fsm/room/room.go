@@ -323,8 +323,8 @@ func (t *Table) Crowd(name string) []id.Identity {
 	return all
 }
 
-// Of returns the rooms an identity is in, in byte order.
-func (t *Table) Of(who id.Identity) []string { return t.roomsByUser[who] }
+// OfUser returns the rooms an identity is in, in byte order.
+func (t *Table) OfUser(who id.Identity) []string { return t.roomsByUser[who] }
 
 // Join adds an identity to a room and consumes its invitation. If the room does not exist, Join creates it with the
 // given skeletons and makes the identity its operator. The identity must not already be a member, and a new room's

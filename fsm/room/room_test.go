@@ -148,8 +148,8 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 						rt.Fatalf("%v: read to %v, want %v", s, tab.ReadAt(s), want[s])
 					}
 				}
-				if !slices.Equal(tab.Of(who), rooms) || !slices.Equal(tab.Reads(who), reads) {
-					rt.Fatalf("%s is in %v and reads %v, want %v and %v", who, tab.Of(who), tab.Reads(who), rooms, reads)
+				if !slices.Equal(tab.OfUser(who), rooms) || !slices.Equal(tab.Reads(who), reads) {
+					rt.Fatalf("%s is in %v and reads %v, want %v and %v", who, tab.OfUser(who), tab.Reads(who), rooms, reads)
 				}
 			}
 		}

@@ -56,7 +56,7 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 			}
 		case record.Connected, record.Disconnected, record.Renamed:
 			out.Online = lookup.Connected(st, r.Owner)
-			for _, room := range st.Rooms().Of(r.Owner) {
+			for _, room := range st.Rooms().OfUser(r.Owner) {
 				if a.client.Reads(st, room) && host.ShouldAnnounce(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)
 				}

@@ -88,7 +88,7 @@ func (j *requestJob) listRooms() (requestPlan, error) {
 		}
 		listed = actor.RoomsByName([]string{j.place})
 	case j.Joined:
-		own := fsm.Query(actor.View, func(st *fsm.State) []string { return slices.Sorted(slices.Values(st.Rooms().Of(actor.Who))) })
+		own := fsm.Query(actor.View, func(st *fsm.State) []string { return slices.Sorted(slices.Values(st.Rooms().OfUser(actor.Who))) })
 		listed = actor.RoomsByName(own)
 	default:
 		listed = actor.Rooms()

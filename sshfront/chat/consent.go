@@ -120,7 +120,7 @@ func (a Actor) ConfirmRedeemKeyCode(code keycode.Code) error {
 	loses := false
 	var rooms []string
 	a.View(func(st *fsm.State) {
-		rooms = slices.Clone(st.Rooms().Of(a.Who))
+		rooms = slices.Clone(st.Rooms().OfUser(a.Who))
 		loses = !st.RegistersNicks() && HasRegisteredNick(st, a.Who)
 	})
 	loses = loses || a.mayHaveMatch(chathistory.Query{Conversations: true}) ||
@@ -198,7 +198,7 @@ func (a Actor) mayHaveMatch(q chathistory.Query) bool {
 // RoomsErasedOnLeave returns the rooms that would lose all their messages if the user left. These are the rooms with
 // a retention period in which the user is the last member.
 func RoomsErasedOnLeave(st *fsm.State, who id.Identity) (rooms []string) {
-	for _, name := range st.Rooms().Of(who) {
+	for _, name := range st.Rooms().OfUser(who) {
 		if r, _ := st.Rooms().Room(name); r.Retention > 0 && closesIfUserLeaves(st, name, who) {
 			rooms = append(rooms, name)
 		}

@@ -49,7 +49,7 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 		return nil
 	}
 	n, _ := nick.Parse(p.Nick)
-	log := st.OwnerLog().Of(n.Key)
+	log := st.OwnerLog().OfNick(n.Key)
 	switch left := a.FormatDayAndTime(p.Wall); {
 	case st.Lease().Nick(n.Key).State != lease.Free:
 		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Nick, left, p.Nick)
@@ -67,7 +67,7 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 // read-only for the actor, or "" if there is none. It prefers the current room, and otherwise uses the lobby only as
 // a last resort.
 func (a Actor) sharedRoom(st *fsm.State, other id.Identity) (shares bool, writable string) {
-	for _, name := range st.Rooms().Of(a.Who) {
+	for _, name := range st.Rooms().OfUser(a.Who) {
 		if !st.Rooms().In(name, other) {
 			continue
 		}

@@ -157,7 +157,7 @@ func isInvitedNonMember(st *fsm.State, name string, who id.Identity) bool {
 // invitation, or if the invited user ignores the inviter.
 func InvitedBy(st *fsm.State, name string, who id.Identity) (by string, invited bool) {
 	i, invited := st.Rooms().Invitation(room.Participant{Place: name, Who: who})
-	return i.Nick, invited && !st.Profiles().Of(who).Ignoring(i.By)
+	return i.Nick, invited && !st.Profiles().OfUser(who).Ignoring(i.By)
 }
 
 // CountUnread counts the unread messages in the places for which wanted returns true, or in all places if wanted is

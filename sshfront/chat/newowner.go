@@ -53,7 +53,7 @@ func (a Actor) mayMeanEarlierOwner(current lease.Status) bool {
 	}
 	var changedUnseen, knowsEarlierOwner bool
 	a.View(func(st *fsm.State) {
-		earlier := slices.DeleteFunc(slices.Clone(st.OwnerLog().Of(current.Key)), func(e ownerlog.Entry) bool {
+		earlier := slices.DeleteFunc(slices.Clone(st.OwnerLog().OfNick(current.Key)), func(e ownerlog.Entry) bool {
 			return e.Identity == current.Owner || e.Identity == a.Who || e.Identity == ""
 		})
 		changedUnseen = slices.ContainsFunc(earlier, func(e ownerlog.Entry) bool { return a.Target.isUnseen(e.ID) })

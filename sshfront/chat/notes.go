@@ -187,7 +187,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.Lang.Text("%s disconnected at %s and is offline.", r.Nick, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
-		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
+		if st.Profiles().OfUser(a.Who).Ignoring(r.ID) {
 			away.Text = ""
 		}
 		return a.Lang.Text("%s is %s", r.Nick, away.TextWithReason()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
@@ -246,7 +246,7 @@ func (a Actor) directMessageNote(to lease.Status) string {
 // reply. It returns "" if the recipient is not ignored.
 func (a Actor) IgnoredRecipientNote(who id.Identity, name string) (text string) {
 	a.View(func(st *fsm.State) {
-		if st.Profiles().Of(a.Who).Ignoring(who) {
+		if st.Profiles().OfUser(a.Who).Ignoring(who) {
 			text = a.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
 		}
 	})

@@ -21,7 +21,7 @@ const maxUnreachableNames = 20
 // which they are not away. It does not depend on their ignore list, which is private.
 func (a Actor) isAlertedByCall(st *fsm.State, place string, who id.Identity) bool {
 	r, isRoom := st.Rooms().Room(place)
-	if isRoom && (!st.Rooms().In(place, who) || st.Profiles().Of(who).Notify(place) == profile.NotifyNothing) {
+	if isRoom && (!st.Rooms().In(place, who) || st.Profiles().OfUser(who).Notify(place) == profile.NotifyNothing) {
 		return false
 	}
 	_, away := st.Away(who)
@@ -30,7 +30,7 @@ func (a Actor) isAlertedByCall(st *fsm.State, place string, who id.Identity) boo
 
 // hasPush reports whether a user has a push address that this node's pushes get to.
 func (a Actor) hasPush(st *fsm.State, who id.Identity) bool {
-	return pushtopic.HasPush(st.Profiles().Of(who), a.PushURL) && st.MayLogIn(who)
+	return pushtopic.HasPush(st.Profiles().OfUser(who), a.PushURL) && st.MayLogIn(who)
 }
 
 // describeReach tells the actor, who has called their room, whom they must phone. It does not say whom the call has

@@ -74,7 +74,7 @@ func readerStatus(st *fsm.State, place string, who id.Identity) string {
 	member := st.Rooms().In(place, who)
 	_, banned := st.ApplicableBan(place, ban.Out, who)
 	// a session continues after the rules for logins have become stricter
-	lockedOut := (st.Unlisted(who) || st.Unregistered(who)) && len(st.Lease().Of(who)) == 0
+	lockedOut := (st.Unlisted(who) || st.Unregistered(who)) && len(st.Lease().SessionsOf(who)) == 0
 	switch {
 	case !member && !slices.Contains(invitees(st, place), who):
 		return ""

@@ -196,7 +196,7 @@ func (a Actor) membersFormerlyNamed(name string, owner id.Identity) []User {
 			members = membersAndInvitees(st, a.Place)
 			return
 		}
-		for _, en := range st.OwnerLog().Of(n.Key) {
+		for _, en := range st.OwnerLog().OfNick(n.Key) {
 			if st.Rooms().In(a.Place, en.Identity) && !slices.Contains(members, en.Identity) {
 				members = append(members, en.Identity)
 			}

@@ -122,7 +122,7 @@ func (c command) chooseLang(line string) {
 	}
 	own := ""
 	c.Client.Identify()
-	c.Host.View(func(st *fsm.State) { own, _ = st.Profiles().Of(c.Client.Identity()).Own(profile.Lang) })
+	c.Host.View(func(st *fsm.State) { own, _ = st.Profiles().OfUser(c.Client.Identity()).Own(profile.Lang) })
 	c.Client.SetLang(lang.Choose(own, c.Env))
 }
 

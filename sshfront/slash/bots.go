@@ -36,7 +36,7 @@ func listBotCommands(c Call) []botCommand {
 func filterBotCommands(c Call, include func(*fsm.State, id.Identity) bool) (all []botCommand) {
 	c.View(func(st *fsm.State) {
 		partner, private := chat.Partner(c.Place, c.Who)
-		own := st.Profiles().Of(c.Who)
+		own := st.Profiles().OfUser(c.Who)
 		eligible := func(who id.Identity) bool {
 			in := (private && who == partner) || (!private && st.Rooms().In(c.Place, who))
 			return in && !own.Ignoring(who) && include(st, who)

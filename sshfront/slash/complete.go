@@ -114,7 +114,7 @@ func matchingRoomNames(c Call, word string, all bool) (found []string) {
 				found = append(found, name)
 			}
 		}
-		joined := st.Rooms().Of(c.Who)
+		joined := st.Rooms().OfUser(c.Who)
 		for _, name := range joined {
 			add(name)
 		}
@@ -141,12 +141,12 @@ func matchingNicks(c Call, word string) []string {
 	})
 	var places, private []string
 	c.View(func(st *fsm.State) {
-		s.own = st.Profiles().Of(c.Who)
+		s.own = st.Profiles().OfUser(c.Who)
 		if who, ok := chat.Partner(c.Place, c.Who); ok {
 			s.add(st, who)
 		}
 		s.addSpeakers(st, c.Place)
-		places, private = slices.Clone(st.Rooms().Of(c.Who)), listConversations(st, c.Who)
+		places, private = slices.Clone(st.Rooms().OfUser(c.Who)), listConversations(st, c.Who)
 	})
 	s.addMembers(c.Place)
 	for _, place := range places {

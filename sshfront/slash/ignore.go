@@ -17,7 +17,7 @@ import (
 // the last nickname and then to the key fingerprint.
 func ignoredUsers(c Call) (all []chat.User) {
 	c.View(func(st *fsm.State) {
-		for _, who := range st.Profiles().Of(c.Who).Ignores {
+		for _, who := range st.Profiles().OfUser(c.Who).Ignores {
 			p, _ := st.Users().Get(who)
 			u := chat.User{ID: who, Nick: chat.DisambiguateNick(st, who, p.Nick)}
 			if n, ok := chat.ReachableNick(st, who, p.Nick); ok {

@@ -117,7 +117,7 @@ func TestUnignoreResolvesNickToCurrentOwner(t *testing.T) {
 	w.mustRunAndApply("alice", "/ignore zoe")
 	w.wantAnswer("alice", "/ignore", "You ignore 2: zoe, zoe ("+id.Short(former)+")")
 	w.mustRunAndApply("alice", "/unignore zoe")
-	if own := w.State.Profiles().Of(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
+	if own := w.State.Profiles().OfUser(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
 		t.Errorf("alice ignores %v", own.Ignores)
 	}
 	if got := w.complete("alice", "/unignore S"); got != id.Short(former)+" " {

@@ -60,7 +60,7 @@ type userKey struct {
 
 func userKeys(c Call) (all []userKey) {
 	c.View(func(st *fsm.State) {
-		keys := st.Keys().Of(c.Who)
+		keys := st.Keys().OfUser(c.Who)
 		if pubkey.HasListedPair(st, c.Who) { // a retired key may log in with a certificate, so the user can revoke it
 			keys = append(keys, st.Keys().RetiredOf(c.Who)...)
 		}
@@ -70,7 +70,7 @@ func userKeys(c Call) (all []userKey) {
 			if principal, issuer, ok := pubkey.ParsePairNote(entry.Note); ok {
 				own.certificates = c.Lang.Text("certificates for %s from %s", principal, issuer)
 			}
-			for _, sid := range st.Lease().Of(c.Who) {
+			for _, sid := range st.Lease().SessionsOf(c.Who) {
 				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
 					continue
 				}

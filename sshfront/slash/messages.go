@@ -250,7 +250,7 @@ func returnToRoom(c Call) Outcome {
 	c.View(func(st *fsm.State) {
 		in = st.Rooms().In(to, c.Who)
 		if !in {
-			to = fallbackRoom(st.Rooms().Of(c.Who))
+			to = fallbackRoom(st.Rooms().OfUser(c.Who))
 			in = st.Rooms().In(to, c.Who)
 		}
 	})

@@ -166,7 +166,7 @@ func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 		default:
 			text = l.Text("%s for %s more", text, texts.BanTimeLeft(l, b, st.Time()))
 		}
-		if !st.Profiles().Of(who).Ignoring(n.By) {
+		if !st.Profiles().OfUser(who).Ignoring(n.By) {
 			text += texts.ReasonSuffix(l, n.Reason)
 		}
 		all = append(all, text)

@@ -89,7 +89,7 @@ func numberedRooms(st *fsm.State, who id.Identity) []string {
 		m, _ := st.Rooms().Member(room.Participant{Place: name, Who: who})
 		return m.Since
 	}
-	all := slices.Clone(st.Rooms().Of(who))
+	all := slices.Clone(st.Rooms().OfUser(who))
 	slices.SortStableFunc(all, func(a, b string) int { return since(a).Compare(since(b)) })
 	return all[:min(len(all), 9)]
 }

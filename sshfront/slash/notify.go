@@ -85,7 +85,7 @@ func runNotify(c Call) Outcome {
 		return refuse(errText)
 	}
 	if !sets {
-		c.View(func(st *fsm.State) { level = st.Profiles().Of(c.Who).Notify(name) })
+		c.View(func(st *fsm.State) { level = st.Profiles().OfUser(c.Who).Notify(name) })
 		return answer(describeNotifyLevel(c, name, level))
 	}
 	return Outcome{Command: fsm.SetNotify{Room: name, Level: level}.By, Note: func() string { return describeNotifyLevel(c, name, level) }}
@@ -105,8 +105,8 @@ func describeNotifyLevel(c Call, name string, level profile.Notify) string {
 func listRoomsByNotifyLevel(c Call) string {
 	var rooms [profile.NotifyNothing + 1][]string
 	c.View(func(st *fsm.State) {
-		prefs := st.Profiles().Of(c.Who)
-		for _, name := range st.Rooms().Of(c.Who) {
+		prefs := st.Profiles().OfUser(c.Who)
+		for _, name := range st.Rooms().OfUser(c.Who) {
 			rooms[prefs.Notify(name)] = append(rooms[prefs.Notify(name)], name)
 		}
 	})

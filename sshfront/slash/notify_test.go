@@ -36,7 +36,7 @@ func TestNotifyCommandAcceptsRoomAndLevelInEitherOrder(t *testing.T) {
 	for line, want := range map[string]profile.Notify{
 		"/notify Mentions": profile.NotifyMentions, "/notify lobby off": profile.NotifyNothing, "/notify all #lobby": profile.NotifyAll,
 	} {
-		if out, _ := w.runAndApply("alice", line); w.State.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
+		if out, _ := w.runAndApply("alice", line); w.State.Profiles().OfUser(identityOf("alice")).Notify("#lobby") != want {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

@@ -166,7 +166,7 @@ func runSlashPart(c Call) Outcome {
 }
 
 func leaveRoom(c Call, name, parting string) Outcome {
-	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Of(c.Who)) })
+	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().OfUser(c.Who)) })
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
 	in := c.IsMemberOf(name)
 	if !in && name == c.Place {

@@ -145,7 +145,7 @@ func normalizeLanguage(word string) string {
 
 // userSettingValue returns the user's value of a setting, or its default.
 func userSettingValue(c Call, d profile.Definition) string {
-	return fsm.Query(c.View, func(st *fsm.State) string { return st.Profiles().Of(c.Who).Get(d.Name) })
+	return fsm.Query(c.View, func(st *fsm.State) string { return st.Profiles().OfUser(c.Who).Get(d.Name) })
 }
 
 func listSettings(c Call) string {

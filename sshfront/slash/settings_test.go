@@ -64,7 +64,7 @@ func TestSlashSetProposesPreferenceChange(t *testing.T) {
 			t.Errorf("%s: answered %d, %+v", line, a.Code, out)
 			continue
 		}
-		got := w.State.Profiles().Of(identityOf("alice"))
+		got := w.State.Profiles().OfUser(identityOf("alice"))
 		if text, _ := got.Own(want.Name); text != want.Text {
 			t.Errorf("%s: it is %q, want %q", line, text, want.Text)
 		}

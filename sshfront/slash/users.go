@@ -267,18 +267,18 @@ func Describe(c Call, owned lease.Status) string {
 func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	asker := c.Who
 	n.user = record.WhoisOf(st, n.Status, asker)
-	n.profile = st.Profiles().Of(n.Owner)
+	n.profile = st.Profiles().OfUser(n.Owner)
 	n.clock = st.Clock()
-	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
+	n.ignored = st.Profiles().OfUser(asker).Ignoring(n.Owner)
 	n.away, n.isAway = c.VisibleAbsence(st, n.Owner)
 	n.muted = st.HidesStatusTexts(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), lookup.Connected(st, n.Owner)
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
-	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Cause != turn.ByOperator {
+	if log := st.OwnerLog().OfNick(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Cause != turn.ByOperator {
 		p, _ := st.Users().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
 		n.leftAt = p.Wall
 	}
-	n.keyCount = len(st.Keys().Of(n.Owner))
+	n.keyCount = len(st.Keys().OfUser(n.Owner))
 	n.bot, _ = st.Bots().Get(n.Owner)
 	for _, sid := range st.Lease().Connections(n.Live) {
 		row, _ := st.Lease().Session(sid)

@@ -46,7 +46,7 @@ func checkLevel5State(t *testing.T, r release, s *fsm.State, prefix string) {
 		{id.Identity(fingerprint(prefix + "-pushed")), "on", accounts["topic of "+prefix+"-pushed"]},
 		{id.Identity(fingerprint(prefix + "-robbed")), "on", ""},
 	} {
-		if got := s.Profiles().Of(want.who); got.Get(profile.Push) != want.value || got.PushTopic != want.topic {
+		if got := s.Profiles().OfUser(want.who); got.Get(profile.Push) != want.value || got.PushTopic != want.topic {
 			t.Errorf("push is %q with the topic %q, want %+v", got.Get(profile.Push), got.PushTopic, want)
 		}
 	}

@@ -56,7 +56,7 @@ func checkLevel6Keys(t *testing.T, s *fsm.State, prefix string) {
 			t.Errorf("the key is %+v, want %+v", got, want)
 		}
 	}
-	if keys := s.Keys().Of(key("giver").Own()); len(keys) > 0 {
+	if keys := s.Keys().OfUser(key("giver").Own()); len(keys) > 0 {
 		t.Errorf("the user whose last key has moved has the keys %+v", keys)
 	}
 }
@@ -64,7 +64,7 @@ func checkLevel6Keys(t *testing.T, s *fsm.State, prefix string) {
 func checkLevel6Topics(t *testing.T, r release, s *fsm.State, prefix string) {
 	accounts := readListing(t, r.dataPath("accounts.txt"))
 	for user, exposed := range map[string]bool{prefix + "-holder": true, prefix + "-chief": false} {
-		got, topic := s.Profiles().Of(id.Identity(fingerprint(user))), accounts["topic of "+user]
+		got, topic := s.Profiles().OfUser(id.Identity(fingerprint(user))), accounts["topic of "+user]
 		if got.PushTopic != topic || got.PushTopicExposed != exposed {
 			t.Errorf("%s has the topic %q, exposed: %t, want %q and %t", user, got.PushTopic, got.PushTopicExposed, topic, exposed)
 		}

@@ -323,7 +323,7 @@ func (m *accessModel) checkNoAccountTakeover(t *rapid.T, before *fsm.State, file
 		stays := func(k keyring.Key) bool { return file[k.Print] == file[key] && !before.UnlistedKey(k.Print) }
 		person, _ := before.Users().Get(now)
 		keepsNick := before.Lease().Row(file[key]).Owner == now || person.Nick == file[key]
-		if file[key] == "" || file[key] == confirmed || now == was || keepsNick && slices.ContainsFunc(before.Keys().Of(now), stays) {
+		if file[key] == "" || file[key] == confirmed || now == was || keepsNick && slices.ContainsFunc(before.Keys().OfUser(now), stays) {
 			continue
 		}
 		// The keys of a new team member form one account, whose identity is derived from one of those keys.

@@ -90,7 +90,7 @@ func implicitlyAllowedKeys(s *fsm.State, who id.Identity, givenKeys map[id.Finge
 	if !s.IsOperator(who) {
 		return nil
 	}
-	for _, k := range s.Keys().Of(who) {
+	for _, k := range s.Keys().OfUser(who) {
 		if !givenKeys[k.Print] {
 			keys = append(keys, k.Print)
 		}
@@ -155,7 +155,7 @@ func allowlistExceptions(s *fsm.State, listed []allowedKeyJSON) (lines []string)
 		}
 	}
 	for _, o := range s.Members().Operators() {
-		for _, k := range s.Keys().Of(o.ID) {
+		for _, k := range s.Keys().OfUser(o.ID) {
 			if _, listed := s.Listing(k.Print); !listed {
 				lines = append(lines, fmt.Sprintf("%s can log in too, as an operator's key.", k.Print))
 			}

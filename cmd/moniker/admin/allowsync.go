@@ -189,7 +189,7 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 		ch := l.newChange(s, changeRemoved, a.Who.First(), a.Who, a.Note)
 		plan.Changes = append(plan.Changes, ch)
 		warnings = append(warnings, teamFileReminder(s, ch.Identity)...)
-		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
+		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().OfUser(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
 			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but is an operator and can log in.", userLabel(s, ch.Identity)))
 		}
 	}

@@ -171,7 +171,7 @@ func (c *call) runBanAdd(cmd *cobra.Command, spec banCommandSpec, arg string, pr
 func (c *call) applyBan(ctx context.Context, proposal fsm.Ban, found *resolvedTarget, networks []networkJSON, result *banJSON) error {
 	if warning, question := c.collateralBanWarning(*found, networks); warning != nil {
 		err := c.confirm(ctx, warning, question, func() error {
-			c.node.View(func(s *fsm.State) { found.sessions = len(s.Lease().Of(id.Identity(found.subject))) })
+			c.node.View(func(s *fsm.State) { found.sessions = len(s.Lease().SessionsOf(id.Identity(found.subject))) })
 			return nil
 		})
 		if err != nil {

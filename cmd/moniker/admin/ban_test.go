@@ -89,7 +89,7 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 	if a := f.apply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Muted {
 		t.Errorf("she speaks: %v", a.Code)
 	}
-	if n := len(f.State.Lease().Of(alice)); n != 1 {
+	if n := len(f.State.Lease().SessionsOf(alice)); n != 1 {
 		t.Errorf("she has %d sessions", n)
 	}
 	expectExactOutput(t, f.run(80, "mute list"), 0, ""+

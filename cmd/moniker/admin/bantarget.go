@@ -108,10 +108,10 @@ func (a targetArg) find(s *fsm.State) resolvedTarget {
 	case a.key.Print != "":
 		who, _ := s.Keys().Who(a.key.In(s))
 		p, _ := s.Users().Get(who)
-		return resolvedTarget{string(who), nullString(p.Nick), len(s.Lease().Of(who))}
+		return resolvedTarget{string(who), nullString(p.Nick), len(s.Lease().SessionsOf(who))}
 	}
 	n := lookupNick(s, a.name)
-	return resolvedTarget{string(n.lastOwner), nullString(n.lastNick), len(s.Lease().Of(n.lastOwner))}
+	return resolvedTarget{string(n.lastOwner), nullString(n.lastNick), len(s.Lease().SessionsOf(n.lastOwner))}
 }
 
 // resolve returns the user or network that the argument refers to, or an error if no user has had the nickname. The

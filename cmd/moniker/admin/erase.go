@@ -229,7 +229,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 		if verdict.Code == fsm.OK {
 			out.Identity = all[0]
 			out.Names = len(s.Lease().Owned(all[0]))
-			addresses = len(s.Origins().Of(all[0]).Addresses())
+			addresses = len(s.Origins().OfUser(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Nick(who.name.Key).State == lease.Free
 			_, known = s.Users().Get(all[0])
 			emptied = chat.RoomsErasedOnLeave(s, all[0])

@@ -62,7 +62,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 // It considers only the keys that were recently used or added, and the key that was used last.
 func (h *hostKeyAdoption) addUser(s *fsm.State, p people.User, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
-	sessions, keys := s.Lease().Of(p.ID), s.Keys().Of(p.ID)
+	sessions, keys := s.Lease().SessionsOf(p.ID), s.Keys().OfUser(p.ID)
 	if p.ID.Guest() || len(keys) == 0 || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
 		return
 	}

@@ -71,7 +71,7 @@ func (c *call) runKeyList(cmd *cobra.Command, args []string) error {
 	var warnings []string
 	if _, err := who.resolve(cmd.Context(), c.readState, func(s *fsm.State, user id.Identity) {
 		now, warnings = timestamp(s.Clock()), retiredKeyWarnings(s, user)
-		for _, k := range s.Keys().Of(user) {
+		for _, k := range s.Keys().OfUser(user) {
 			keys = append(keys, keyToJSON(s, k))
 		}
 	}); err != nil {
@@ -116,7 +116,7 @@ func keyToJSON(s *fsm.State, k keyring.Key) keyJSON {
 
 // countKeySessions returns how many of a user's sessions logged in with the given key.
 func countKeySessions(s *fsm.State, who id.Identity, key id.Fingerprint) (n int) {
-	for _, sid := range s.Lease().Of(who) {
+	for _, sid := range s.Lease().SessionsOf(who) {
 		if row, _ := s.Lease().Session(sid); row.Print() == key {
 			n++
 		}
@@ -139,7 +139,7 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
 		ended := 0 // the sessions that the key has under its previous identity
 		if own := key.Own(); own != user {
-			ended = len(s.Lease().Of(own))
+			ended = len(s.Lease().SessionsOf(own))
 		}
 		return fsm.AssignKey{Who: user, Key: key, By: c.Who}, ended
 	})

@@ -32,7 +32,7 @@ func (c *call) targetNetworks(target resolvedTarget) (all []networkJSON) {
 		subjects = []string{target.subject}
 	} else {
 		c.node.View(func(s *fsm.State) {
-			for _, address := range s.Origins().Of(id.Identity(target.subject)).Addresses() {
+			for _, address := range s.Origins().OfUser(id.Identity(target.subject)).Addresses() {
 				if p, ok, _ := parseNetwork(address); ok {
 					subjects = append(subjects, p.String())
 				}
@@ -88,7 +88,7 @@ func (c *call) collateralBanWarning(target resolvedTarget, networks []networkJSO
 				if _, banned := s.Bans().Get(ban.Key{Kind: ban.Out, Subject: string(who)}); !banned && !seen[who] {
 					p, _ := s.Users().Get(who)
 					seen[who], names = true, append(names, cmp.Or(p.Nick, shortKey(who)))
-					connected += min(1, len(s.Lease().Of(who)))
+					connected += min(1, len(s.Lease().SessionsOf(who)))
 				}
 			})
 		}

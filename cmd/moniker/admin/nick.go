@@ -172,7 +172,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 	var now timestamp
 	err = c.readState(cmd.Context(), func(s *fsm.State) {
 		now, found = timestamp(s.Clock()), lookupNick(s, name)
-		changes = slices.Clone(s.OwnerLog().Of(name.Key))
+		changes = slices.Clone(s.OwnerLog().OfNick(name.Key))
 	})
 	switch {
 	case err != nil:

@@ -98,7 +98,7 @@ func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes [
 		if member {
 			remedy = "team sync FILE"
 		}
-		for _, k := range s.Keys().Of(ch.Identity) {
+		for _, k := range s.Keys().OfUser(ch.Identity) {
 			if (member || !givenKeys[k.Print]) && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
 					"To lock it out: moniker admin %s", k.Print, userLabel(s, ch.Identity), remedy))
@@ -126,7 +126,7 @@ func (c *call) runOperatorList(cmd *cobra.Command, _ []string) error {
 			person, _ := s.Users().Get(o.ID)
 			j.Nick = nullString(cmp.Or(name.Display, person.Nick))
 			operators = append(operators, j)
-			for _, k := range s.Keys().Of(o.ID) {
+			for _, k := range s.Keys().OfUser(o.ID) {
 				entry, _ := s.Listing(k.Print)
 				rows = append(rows, row{j, k.Print, nullString(entry.Note)})
 			}

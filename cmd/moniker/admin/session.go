@@ -81,7 +81,7 @@ func sessionToJSON(s *fsm.State, row lease.Session) sessionJSON {
 	return sessionJSON{
 		ID: sessionID(s, row.ID), Nick: s.Lease().Nick(row.Nick).Display, Identity: row.Identity, Key: row.Print(),
 		Node: nodeName(s, row.ID.Incarnation), Since: timestamp(row.Wall), LastHeardMillis: millisUntil(s.Time(), heard), Away: away,
-		Address: nullString(s.Origins().Of(row.Identity).Address(row.ID)), Purpose: nullString(row.For.String()),
+		Address: nullString(s.Origins().OfUser(row.Identity).Address(row.ID)), Purpose: nullString(row.For.String()),
 	}
 }
 

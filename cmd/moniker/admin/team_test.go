@@ -379,7 +379,7 @@ func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 	f.runArgs("operator", "add", generateKey("phone").line, generateKey("desk").line)
 	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0,
 		"ann is an operator, so the key on line 1 gets these rights", "operator removed  alice")
-	if f.State.IsOperator(alice) || len(f.State.Lease().Of(alice)) > 0 {
+	if f.State.IsOperator(alice) || len(f.State.Lease().SessionsOf(alice)) > 0 {
 		t.Error("alice is still an operator, or still connected")
 	}
 	ann := f.loginIdentity("laptop")

@@ -131,14 +131,14 @@ func teamMemberToJSON(s *fsm.State, name lease.Ownership, pushURL string) teamMe
 	switch person, _ := s.Users().Get(who); {
 	case m.Connected:
 		m.LastLogin = timestamp(s.Clock())
-	case len(s.Rooms().Of(who)) > 0: // a user is in a room from the first login on
+	case len(s.Rooms().OfUser(who)) > 0: // a user is in a room from the first login on
 		m.LastLogin = timestamp(max(person.Wall, name.Wall)) // an exec command changes only the nickname's time
 	}
 	if !s.MayLogIn(who) {
 		return m
 	}
 	m.LogsInWith = loginMethods(s, who)
-	prefs := s.Profiles().Of(who)
+	prefs := s.Profiles().OfUser(who)
 	m.hasPush = pushtopic.HasPush(prefs, pushURL)
 	switch pushtopic.StateOf(prefs, pushURL) {
 	case pushtopic.Valid:
@@ -171,7 +171,7 @@ func (c *call) warnOfUselessPush(members []teamMemberJSON) {
 // loginMethods returns whether the allowlist admits a user with a plain key, with a certificate, or with both.
 func loginMethods(s *fsm.State, who id.Identity) []string {
 	has := map[string]bool{}
-	for _, k := range s.Keys().Of(who) {
+	for _, k := range s.Keys().OfUser(who) {
 		if pubkey.IsListedAuthority(s, k.Print) {
 			has[withCertificate] = true
 		} else if !s.UnlistedKey(k.Print) {

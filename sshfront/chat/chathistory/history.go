@@ -151,7 +151,7 @@ func (r Reader) filterReadable(p page) page {
 	rows := p.Rows[:0]
 	for some := range slices.Chunk(p.Rows, itemsPerLock) {
 		r.View(func(st *fsm.State) {
-			prefs := st.Profiles().Of(r.Who)
+			prefs := st.Profiles().OfUser(r.Who)
 			if r.Ignored {
 				prefs.Ignores = nil
 			}

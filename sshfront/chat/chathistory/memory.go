@@ -45,11 +45,11 @@ func (r Reader) newMemoryView(q archival.Query) *memoryView {
 	v.query.Partner = ""
 	v.query.Everywhere = false
 	r.View(func(st *fsm.State) {
-		if prefs := st.Profiles().Of(r.Who); !r.Ignored && len(prefs.Ignores) > 0 {
+		if prefs := st.Profiles().OfUser(r.Who); !r.Ignored && len(prefs.Ignores) > 0 {
 			v.query.Match = func(row *archival.Row) bool { return !prefs.Ignoring(row.From) && (q.Match == nil || q.Match(row)) }
 		}
 		if q.Everywhere {
-			asked = FullHistorySpans(st.Rooms().Of(r.Who)...)
+			asked = FullHistorySpans(st.Rooms().OfUser(r.Who)...)
 		}
 		if q.Everywhere || q.Partner != "" {
 			private := slices.DeleteFunc(st.Rooms().Reads(r.Who), func(place string) bool { return !archival.IsPartner(r.Who, place) })

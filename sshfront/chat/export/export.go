@@ -84,7 +84,7 @@ func (x Export) Room(ctx context.Context, name string) (Result, error) {
 // fsm.State.MayForget.
 func Authors(s *fsm.State, who id.Identity) []id.Identity {
 	all := []id.Identity{who}
-	for _, k := range s.Keys().Of(who) {
+	for _, k := range s.Keys().OfUser(who) {
 		if !k.First() {
 			all = append(all, k.Print.Own())
 		}

@@ -49,24 +49,24 @@ type membershipRecord struct {
 // newUserRecord copies the data that the state holds about a user. It returns false if the user is unknown.
 func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
 	row, known := s.Users().Get(who)
-	own := s.Profiles().Of(who)
+	own := s.Profiles().OfUser(who)
 	away, _ := s.Away(who)
 	p := userRecord{
 		Event: "person", Owner: who, Nick: row.Nick, Seen: record.Time(row.Wall), Away: away.Text,
-		Addresses: s.Origins().Of(who).Addresses(), Preferences: map[profile.Name]string{}, Ignores: own.Ignores,
+		Addresses: s.Origins().OfUser(who).Addresses(), Preferences: map[profile.Name]string{}, Ignores: own.Ignores,
 	}
 	_, p.Bot = s.Bots().Get(who)
 	for _, nick := range s.Lease().Owned(who) {
 		n := s.Lease().Nick(nick)
 		p.Names = append(p.Names, nickRecord{n.Display, record.StateName(n.State), n.Registered, record.Time(n.Wall)})
 	}
-	for _, k := range s.Keys().Of(who) {
+	for _, k := range s.Keys().OfUser(who) {
 		p.Keys = append(p.Keys, keyRecord{k.Print, record.Time(k.Wall), record.Time(k.Used)})
 	}
 	for _, v := range own.Values {
 		p.Preferences[v.Name] = v.Text
 	}
-	for _, place := range s.Rooms().Of(who) {
+	for _, place := range s.Rooms().OfUser(who) {
 		m, _ := s.Rooms().Member(room.Participant{Place: place, Who: who})
 		p.Rooms = append(p.Rooms, membershipRecord{place, record.Time(m.Wall), m.Operator, own.Notify(place).String()})
 	}

@@ -39,8 +39,8 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	a.Live = exists && v.canStayConnected() && v.who == c.who
 	a.cursor = c.host.Cluster.Feed().Head()
 	a.who = c.who
-	a.profile = st.Profiles().Of(c.who)
-	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
+	a.profile = st.Profiles().OfUser(c.who)
+	if rooms := st.Rooms().OfUser(c.who); !slices.Equal(rooms, a.Rooms) {
 		a.Rooms = slices.Clone(rooms)
 	}
 	a.joinedAt, a.lastJoin = a.joinedAt[:0], id.Event{}

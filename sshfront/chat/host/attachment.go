@@ -378,7 +378,7 @@ func (a *Attachment) TurnAway() {
 // operator may have renamed the user.
 func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Cause {
 	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
-		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
+		for _, e := range slices.Backward(st.OwnerLog().OfNick(key)) {
 			if e.Kind == turn.Detached && e.Session == session {
 				return e.Cause
 			}

@@ -90,7 +90,7 @@ func (c *Client) Past() chathistory.Reader {
 // Now returns the time in the zone that the user has set, or else in UTC.
 func (c *Client) Now() time.Time {
 	name, set := "", false
-	c.host.View(func(st *fsm.State) { name, set = st.Profiles().Of(c.who).Own(profile.Zone) })
+	c.host.View(func(st *fsm.State) { name, set = st.Profiles().OfUser(c.who).Own(profile.Zone) })
 	if z, err := when.ZoneLocation(name); set && err == nil {
 		return c.host.Now().In(z)
 	}

@@ -24,7 +24,7 @@ func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *
 		}
 		rooms := []string{e.Place}
 		if e.Place == "" {
-			rooms = st.Rooms().Of(e.Identity)
+			rooms = st.Rooms().OfUser(e.Identity)
 			if !st.CannotPost("", e.Identity) {
 				to = append(to, subscriberGroup{groupScreen, string(e.Identity)})
 			}
@@ -79,7 +79,7 @@ func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
 // wasAlreadyConnected reports whether the user in login event e has another session that started no later than that
 // login.
 func wasAlreadyConnected(st *fsm.State, e *turn.Event) bool {
-	return slices.ContainsFunc(st.Lease().Connections(st.Lease().Of(e.Identity)), func(sid id.Session) bool {
+	return slices.ContainsFunc(st.Lease().Connections(st.Lease().SessionsOf(e.Identity)), func(sid id.Session) bool {
 		row, _ := st.Lease().Session(sid)
 		return sid != e.Session && row.Since <= e.At
 	})
@@ -121,7 +121,7 @@ func LastPresenceChange(st *fsm.State, key string) ownerlog.Entry {
 func lastPresenceChangeBefore(st *fsm.State, key string, before id.Event) (last ownerlog.Entry) {
 	var commands []id.Session
 	ofCommand := false
-	for _, was := range st.OwnerLog().Of(key) {
+	for _, was := range st.OwnerLog().OfNick(key) {
 		if !before.After(was.ID) {
 			break
 		}

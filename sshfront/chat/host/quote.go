@@ -39,7 +39,9 @@ func (f *Quoter) Quote(place string, replyTo id.Event) (q record.Quote) {
 		m, found = f.findArchivedMessage(place, replyTo)
 	}
 	ignored := false
-	c.host.View(func(st *fsm.State) { canRead, ignored = c.Reads(st, place), st.Profiles().Of(c.who).Ignoring(m.From) })
+	c.host.View(func(st *fsm.State) {
+		canRead, ignored = c.Reads(st, place), st.Profiles().OfUser(c.who).Ignoring(m.From)
+	})
 	switch {
 	case !found || !canRead:
 		q.Missing = record.NotKept

@@ -41,7 +41,7 @@ func CountOnlineByRoom(view View) map[string]int {
 			for _, s := range st.Lease().SessionsIn(group) {
 				if !seen[s.Identity] && countsAsConnected(st, s) {
 					seen[s.Identity] = true
-					for _, room := range st.Rooms().Of(s.Identity) {
+					for _, room := range st.Rooms().OfUser(s.Identity) {
 						counts[room]++
 					}
 				}

@@ -35,7 +35,7 @@ func OwnerWithoutLegacyLookAlikes(st *fsm.State, n lease.Nick) (lease.Status, bo
 
 // LastOwner returns the newest entry in a nickname's owner log that names an owner.
 func LastOwner(st *fsm.State, key string) (ownerlog.Entry, bool) {
-	for _, entry := range slices.Backward(st.OwnerLog().Of(key)) {
+	for _, entry := range slices.Backward(st.OwnerLog().OfNick(key)) {
 		if entry.Identity != "" {
 			return entry, true
 		}
@@ -46,7 +46,7 @@ func LastOwner(st *fsm.State, key string) (ownerlog.Entry, bool) {
 // DisplayKey returns the key to show for a user. It is the oldest key that can log in, or else the oldest key that
 // was not removed.
 func DisplayKey(st *fsm.State, who id.Identity) id.Fingerprint {
-	keys := st.Keys().Of(who)
+	keys := st.Keys().OfUser(who)
 	for _, k := range keys {
 		if !st.UnlistedKey(k.Print) {
 			return k.Print

@@ -51,7 +51,7 @@ type Rule struct {
 // NewRule returns the rule for a user with the given nickname. The user's other nicknames in st also count as
 // mentions. The rule may be copied, and stays valid until the user's nicknames or preferences change.
 func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name string) Rule {
-	prefs := st.Profiles().Of(who)
+	prefs := st.Profiles().OfUser(who)
 	keywords, _ := prefs.Own(profile.Keywords)
 	names := []string{name}
 	for _, key := range st.Lease().Owned(who) {

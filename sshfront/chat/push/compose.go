@@ -24,7 +24,7 @@ const (
 // topicOf returns the topic that receives a user's pushes, or "" if the user gets none. Users who cannot log in keep
 // their rooms, so the right to read a place is not enough.
 func topicOf(st *fsm.State, who id.Identity) string {
-	topic := st.Profiles().Of(who).PushTopic
+	topic := st.Profiles().OfUser(who).PushTopic
 	if topic == "" || !st.MayLogIn(who) || st.LoginsSuspended() {
 		return ""
 	}
@@ -53,7 +53,7 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 	open := map[string]bool{}
 	view(func(st *fsm.State) {
 		n.topic = topicOf(st, who)
-		prefs = st.Profiles().Of(who)
+		prefs = st.Profiles().OfUser(who)
 		rows = slices.DeleteFunc(rows, func(row archival.Row) bool { return !row.ID.After(readPosition(st, who, row.Place)) })
 		for _, row := range rows {
 			open[row.Place] = texts.IsOpenRoom(st, row.Place)

@@ -26,7 +26,7 @@ func (f *fixture) subscribeAtOtherServer() string {
 }
 
 func (f *fixture) prefsOfAlice() profile.Row {
-	return fsm.Query(f.Cluster.N1.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(testkey.ID("alice")) })
+	return fsm.Query(f.Cluster.N1.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(testkey.ID("alice")) })
 }
 
 func TestAddressOfOtherServerIsPushedToButFailsTest(t *testing.T) {

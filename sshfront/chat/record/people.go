@@ -44,7 +44,7 @@ func OfNick(st *fsm.State, n lease.Status) User {
 // may have run a bot with their own key.
 func CountsAsBot(st *fsm.State, who id.Identity) bool {
 	b, isBot := st.Bots().Get(who)
-	return isBot && (b.Marked || st.Profiles().Of(who).PushTopic == "")
+	return isBot && (b.Marked || st.Profiles().OfUser(who).PushTopic == "")
 }
 
 // Whois is the whois record of a nickname, with the details that other users may see about its owner.
@@ -83,7 +83,7 @@ func WhoisOf(st *fsm.State, n lease.Status, reader id.Identity) Whois {
 	if !n.Owner.Guest() {
 		p.Key = lookup.DisplayKey(st, n.Owner)
 	}
-	own := st.Profiles().Of(n.Owner)
+	own := st.Profiles().OfUser(n.Owner)
 	if !st.HidesStatusTexts("", n.Owner, reader) {
 		away, _ := st.Away(n.Owner)
 		p.AwayText = away.Text
@@ -91,7 +91,7 @@ func WhoisOf(st *fsm.State, n lease.Status, reader id.Identity) Whois {
 		p.Bio = own.Get(profile.Bio)
 	}
 	p.Zone, _ = own.Own(profile.Zone)
-	for _, room := range st.Rooms().Of(n.Owner) {
+	for _, room := range st.Rooms().OfUser(n.Owner) {
 		if st.CanSee(room, reader) {
 			p.Rooms = append(p.Rooms, room)
 		}

@@ -358,7 +358,7 @@ func (l *loginFlow) switchIdentity() {
 func (l *loginFlow) removeBotMark() {
 	isRemovable := func(st *fsm.State) bool {
 		b, isBot := st.Bots().Get(l.client.Identity())
-		return isBot && !b.Marked && len(b.Commands) == 0 && !slices.ContainsFunc(st.Lease().Of(l.client.Identity()), func(s id.Session) bool {
+		return isBot && !b.Marked && len(b.Commands) == 0 && !slices.ContainsFunc(st.Lease().SessionsOf(l.client.Identity()), func(s id.Session) bool {
 			row, _ := st.Lease().Session(s)
 			return row.For == lease.ForBot
 		})

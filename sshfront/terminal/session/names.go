@@ -19,11 +19,11 @@ import (
 // lookupPreviousLogin returns when and how the user was last connected. key is the normalized form of the requested
 // nickname. The function must be called before the claim, which overwrites this information.
 func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.PreviousLogin {
-	if _, ofTeam := st.TeamNick(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
+	if _, ofTeam := st.TeamNick(who); ofTeam && len(st.Rooms().OfUser(who)) == 0 {
 		return timeline.PreviousLogin{} // the state knows the user only from the team file
 	}
 	p, known := st.Users().Get(who)
-	sessions := st.Lease().Connections(st.Lease().Of(who))
+	sessions := st.Lease().Connections(st.Lease().SessionsOf(who))
 	if len(sessions) == 0 {
 		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: sessionRecentlyEndedByNodeLoss(st, who, key)}
 	}
@@ -59,7 +59,7 @@ func isLoginPlaceAmbiguous(st *fsm.State, who id.Identity, key string) bool {
 		if n := st.Lease().Row(key); n.Owner == who && len(n.Sessions) > 0 { // This includes sessions on a node that has just failed.
 			return true
 		}
-		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
+		for _, e := range slices.Backward(st.OwnerLog().OfNick(key)) {
 			if e.Identity == who && e.Kind == turn.Detached {
 				return isNodeLoss(e)
 			}

@@ -107,7 +107,7 @@ func (n navigator) initialRoom() string {
 				return
 			}
 		}
-		for i, place := range st.Rooms().Of(who) {
+		for i, place := range st.Rooms().OfUser(who) {
 			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: who}); i == 0 || at.After(newest) {
 				first, newest = place, at
 			}

@@ -171,7 +171,7 @@ func (e *testEnv) recordAccess(st *fsm.State) {
 		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.Who {
 			continue
 		}
-		v.places[i] = append(slices.Clone(st.Rooms().Of(who)), aliceBobConversation)
+		v.places[i] = append(slices.Clone(st.Rooms().OfUser(who)), aliceBobConversation)
 	}
 	e.visible = append(e.visible, v)
 }
@@ -280,7 +280,7 @@ func (e *testEnv) connect(i int) {
 	who := []string{"alice", "phone", "eve"}[i]
 	e.apply(fsm.Unban{What: ban.Out, Subject: string(alice)})
 	if owner, ok := e.cluster.Leader.Keys().Who(idOf(who).First()); i == 1 && (!ok || owner != alice) {
-		of := e.cluster.Leader.Lease().Of(alice)
+		of := e.cluster.Leader.Lease().SessionsOf(alice)
 		if len(of) == 0 {
 			return
 		}
@@ -323,7 +323,7 @@ func (e *testEnv) performTerminalAction(t *testUser, what, place string) {
 		e.apply(fsm.Kick{Session: session})
 		return
 	case "operator: remove key":
-		for _, sid := range e.cluster.Leader.Lease().Of(idOf("alice")) {
+		for _, sid := range e.cluster.Leader.Lease().SessionsOf(idOf("alice")) {
 			if row, _ := e.cluster.Leader.Lease().Session(sid); sid != session {
 				e.cluster.Apply(replicaNode, fsm.RemoveKey{Session: sid, Token: e.token(row.Nick), Key: t.key})
 			}

@@ -104,7 +104,7 @@ func (p *messageSelector) placeHistory() (messages []history.Message, isVisible 
 		if place := p.timeline.Place; p.client.Reads(st, place) {
 			messages = st.History().Last(place, math.MaxInt)
 		}
-		own := st.Profiles().Of(p.client.Identity())
+		own := st.Profiles().OfUser(p.client.Identity())
 		isVisible = func(m history.Message) bool { return !m.Deleted() && !own.Ignoring(m.From) }
 	})
 	return messages, isVisible

@@ -85,7 +85,7 @@ func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	s.standby = standbyLoop{inbox: &b.inbox, wait: s.waitForWork, step: s.step, done: make(chan bool)}
 
 	client.Identify()
-	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(client.Identity()) })
+	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(client.Identity()) })
 	b.screen = screen.New(h.screens, b.kind, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.wakeUp, Stuck: conn.Stuck}, prefs)
 	client.SetLang(b.screen.Prefs.Lang)
 	s.standby.out = b.screen.Out

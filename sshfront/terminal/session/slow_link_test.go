@@ -230,7 +230,7 @@ func TestJoinWorksWhenHeldBackLinesFillQueue(t *testing.T) {
 		early.typeAndWait(strings.Repeat("x\r", queue.MaxLines), settleTime)
 		early.typeAndWait("/join #new\r", settleTime)
 		if rooms := r.cluster.Leader.Rooms(); !rooms.In("#dev", idOf("carol")) || !rooms.In("#new", idOf("carol")) {
-			t.Errorf("carol is in %v", rooms.Of(idOf("carol")))
+			t.Errorf("carol is in %v", rooms.OfUser(idOf("carol")))
 		}
 	})
 }

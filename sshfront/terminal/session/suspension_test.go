@@ -88,7 +88,7 @@ func TestClientSuspendedDuringLoginIsDetached(t *testing.T) {
 // The leader grants alice's claim, but her node hears of it only after she has stopped waiting and claimed again.
 func TestUnansweredClaimAfterSuspensionLeavesNoSessionBehind(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, alice *testUser) {
-		sessions := func() int { return len(r.cluster.Leader.Lease().Of(idOf("alice"))) }
+		sessions := func() int { return len(r.cluster.Leader.Lease().SessionsOf(idOf("alice"))) }
 		before := sessions()
 		alice.session.StandStillSince(time.Now())
 		synctest.Wait()

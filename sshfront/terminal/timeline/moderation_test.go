@@ -21,7 +21,7 @@ func TestOperatorCanRenameUserDeleteSpamAndRequireRegistration(t *testing.T) {
 		alice, troll := h.LogInToOps("alice"), h.LogInToOps("sh1thead")
 		owner := h.Owner("sh1thead")
 		w.N1.View(func(st *fsm.State) {
-			if from := st.Origins().Of(owner).Addresses(); len(from) != 1 || from[0] != "127.0.0.1" {
+			if from := st.Origins().OfUser(owner).Addresses(); len(from) != 1 || from[0] != "127.0.0.1" {
 				t.Errorf("the user comes from %q", from)
 			}
 		})

@@ -99,7 +99,7 @@ func (t *Timeline) takeChangedTopic() room.Topic {
 func (t *Timeline) dropErasedMentions() bool {
 	was := t.Printed.Mentions
 	t.host.View(func(st *fsm.State) {
-		rooms := st.Rooms().Of(t.identity())
+		rooms := st.Rooms().OfUser(t.identity())
 		t.Printed.Mentions = slices.DeleteFunc(slices.Clone(was), func(at id.Event) bool {
 			return !slices.ContainsFunc(rooms, func(name string) bool {
 				m, _ := st.History().Find(name, at)

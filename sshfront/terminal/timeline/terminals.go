@@ -35,7 +35,7 @@ type terminalTracker struct {
 // recordScriptAndBotSessions remembers which of the user's sessions belong to programs, because the state drops an
 // ended session before its event is read.
 func (t *terminalTracker) recordScriptAndBotSessions(st *fsm.State, who id.Identity) {
-	all := st.Lease().Of(who)
+	all := st.Lease().SessionsOf(who)
 	terminals := texts.TerminalSessions(st, all)
 	for _, sid := range all {
 		if !slices.Contains(terminals, sid) {

@@ -210,7 +210,7 @@ func (t *Timeline) RefreshAccess() {
 
 // LoadPrefs loads the user's settings from the state and applies them to the screen.
 func (t *Timeline) LoadPrefs() {
-	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(t.identity()) })
+	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(t.identity()) })
 	t.screen.SetPrefs(row)
 	t.cachedRuleNick = ""
 	t.user.SetLang(t.screen.Prefs.Lang)

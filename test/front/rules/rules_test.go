@@ -915,7 +915,7 @@ func checkSessionAddressIsRecorded(s *fronttest.Fixture) {
 	var addresses []string
 	s.Cluster.Mu.Lock()
 	s.Cluster.Observe = func(st *fsm.State, _ []turn.Event) {
-		for _, l := range st.Origins().Of(testkey.ID("alice")).Logins {
+		for _, l := range st.Origins().OfUser(testkey.ID("alice")).Logins {
 			if _, open := st.Lease().Session(l.Session); open {
 				addresses = append(addresses, l.Address)
 			}

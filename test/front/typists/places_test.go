@@ -282,7 +282,7 @@ func (r *placeSim) doStep(s placeStep) {
 	case "operator: ban":
 		r.w.Apply(r.w.N2.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice"))})
 	case "operator: end a session":
-		if all := r.w.Leader.Lease().Of(testkey.ID("alice")); len(all) > 0 {
+		if all := r.w.Leader.Lease().SessionsOf(testkey.ID("alice")); len(all) > 0 {
 			r.w.Apply(r.w.N2.Inc, fsm.Kick{Session: all[s.Pick%len(all)]})
 		}
 	default:
@@ -642,7 +642,7 @@ func readablePlaces(st *fsm.State) []string {
 	if _, banned := st.ApplicableBan("", ban.Out, testkey.ID("alice")); banned {
 		return nil
 	}
-	return append(slices.Clone(st.Rooms().Of(testkey.ID("alice"))), resolvePlace(placeQuery))
+	return append(slices.Clone(st.Rooms().OfUser(testkey.ID("alice"))), resolvePlace(placeQuery))
 }
 
 // recordState records a state of the node, and the events that led to it.

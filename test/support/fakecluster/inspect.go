@@ -64,7 +64,7 @@ func (w *Cluster) LobbyTexts() string {
 
 // HasDraft reports whether the state has a saved draft for a user.
 func (w *Cluster) HasDraft(who string) (kept bool) {
-	w.N1.View(func(st *fsm.State) { _, kept = st.Drafts().Of(testkey.ID(who)) })
+	w.N1.View(func(st *fsm.State) { _, kept = st.Drafts().NewestOf(testkey.ID(who)) })
 	return kept
 }
 

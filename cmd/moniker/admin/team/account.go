@@ -192,7 +192,7 @@ func lastNick(s *fsm.State, identity id.Identity) string {
 
 // isInAnyRoom reports whether a user is a member of any room. Every login joins a room, but a bot or an IRC client
 // can leave that room.
-func isInAnyRoom(s *fsm.State, identity id.Identity) bool { return len(s.Rooms().Of(identity)) > 0 }
+func isInAnyRoom(s *fsm.State, identity id.Identity) bool { return len(s.Rooms().OfUser(identity)) > 0 }
 
 // describeUser returns a user's nickname for display. It appends the identity if the user no longer owns the
 // nickname.

@@ -46,7 +46,7 @@ func Format(s *fsm.State) string {
 	var file strings.Builder
 	for _, name := range s.Lease().Team() {
 		hasLine := false
-		for _, k := range s.Keys().Of(name.Owner) {
+		for _, k := range s.Keys().OfUser(name.Owner) {
 			if entry, listed := s.Listing(k.Print); listed || s.IsOperator(name.Owner) {
 				fmt.Fprintln(&file, formatLine(name.Display, k.Print, entry.Note))
 				hasLine = true

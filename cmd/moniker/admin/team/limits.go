@@ -72,7 +72,7 @@ func newBudget(s *fsm.State, accounts []account) budget {
 
 // reserve reserves room for all additions to an account, or returns a doubt and reserves nothing.
 func (b budget) reserve(s *fsm.State, a account) *Doubt {
-	keys := demand{setting.LimitKeys, "keys of this user", len(s.Keys().Of(a.identity)), a.countNewKeys(s)}
+	keys := demand{setting.LimitKeys, "keys of this user", len(s.Keys().OfUser(a.identity)), a.countNewKeys(s)}
 	demands := a.demands(s)
 	for _, d := range append([]demand{keys}, demands...) {
 		limit := s.Settings().Get(d.limit)

@@ -64,5 +64,5 @@ func (p *planner) logsInAfterSync(who id.Identity) bool {
 		_, listed := p.state.Listing(k.Print)
 		return listed && p.stays[k.Print]
 	}
-	return p.admitted[who] || p.staysOperator(who) || slices.ContainsFunc(p.state.Keys().Of(who), staysListed)
+	return p.admitted[who] || p.staysOperator(who) || slices.ContainsFunc(p.state.Keys().OfUser(who), staysListed)
 }

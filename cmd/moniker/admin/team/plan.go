@@ -123,7 +123,7 @@ func newPlanner(s *fsm.State, users []*User, caller Caller) *planner {
 	}
 	for _, a := range p.accounts {
 		spared := a.keepsOldKeys(s)
-		for _, k := range s.Keys().Of(a.identity) {
+		for _, k := range s.Keys().OfUser(a.identity) {
 			if spared && !inFile[k.Print] {
 				p.keep(a, k.Print)
 			}

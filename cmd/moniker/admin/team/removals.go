@@ -67,7 +67,7 @@ func (p *planner) staysOperator(who id.Identity) bool {
 // off the allowlist, and consent readmits them.
 func (p *planner) removeKeys(a account, name string) {
 	who := a.identity
-	for _, k := range p.state.Keys().Of(who) {
+	for _, k := range p.state.Keys().OfUser(who) {
 		entry, listed := p.state.Listing(k.Print)
 		change := Change{Kind: KeyRemoved, Nick: name, Key: k.Print, Note: entry.Note}
 		switch {
@@ -103,7 +103,7 @@ func (p *planner) warnOfLostRights(who id.Identity, name string) {
 // losesKey reports whether a key that logs in as a user does not stay.
 func (p *planner) losesKey(who id.Identity) bool {
 	return accountExists(p.state, who) &&
-		slices.ContainsFunc(p.state.Keys().Of(who), func(k keyring.Key) bool { return !p.stays[k.Print] && !p.state.UnlistedKey(k.Print) })
+		slices.ContainsFunc(p.state.Keys().OfUser(who), func(k keyring.Key) bool { return !p.stays[k.Print] && !p.state.UnlistedKey(k.Print) })
 }
 
 func (p *planner) removeMember(who id.Identity, name string) {

@@ -99,7 +99,7 @@ func TestSessionsSwitchIdentityWhenKeyChangesOwner(t *testing.T) {
 			t.Errorf("stray is %+v", n)
 		}
 		w.N1.View(func(st *fsm.State) {
-			if got := len(st.Lease().Of(testkey.ID("alice"))); got != 3 {
+			if got := len(st.Lease().SessionsOf(testkey.ID("alice"))); got != 3 {
 				t.Errorf("she has %d sessions", got)
 			}
 			if _, exists := st.Rooms().Room("#strays"); exists {

@@ -116,7 +116,7 @@ func TestUnknownSettingsAreHarmless(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	var s fsm.SetOwn
 	w.N1.View(func(st *fsm.State) {
-		s.Session = st.Lease().Of(testkey.ID("alice"))[0]
+		s.Session = st.Lease().SessionsOf(testkey.ID("alice"))[0]
 		s.Token = st.Lease().Nick("alice").Token
 	})
 	s.Name, s.Value = profile.Zone, "Mars/Olympus"

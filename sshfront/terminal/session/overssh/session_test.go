@@ -252,7 +252,7 @@ func TestFeedGapShowsNumberOfSkippedMessages(t *testing.T) {
 	alice.Type("/join #ops\r/join #lobby\rback\r")
 	alice.WaitForText("alice  back")
 	var sid id.Session
-	w.N1.View(func(st *fsm.State) { sid = st.Lease().Of(testkey.ID("bob"))[0] })
+	w.N1.View(func(st *fsm.State) { sid = st.Lease().SessionsOf(testkey.ID("bob"))[0] })
 	miss := func(names ...string) {
 		w.Events.Mute(true)
 		for _, c := range names {
@@ -281,7 +281,7 @@ func TestLargeBurstIsShownCompletely(t *testing.T) {
 	alice := h.LogInToLobby("alice")
 	h.LogInToLobby("bob")
 	var sid id.Session
-	w.N1.View(func(st *fsm.State) { sid = st.Lease().Of(testkey.ID("bob"))[0] })
+	w.N1.View(func(st *fsm.State) { sid = st.Lease().SessionsOf(testkey.ID("bob"))[0] })
 	const lines = 5 * 256
 	text := strings.Repeat("x", (32<<10)/256)
 	w.Events.Mute(true)
