@@ -61,7 +61,7 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := datadir.CheckUser(c.Dir, c.RedactedArgs(), ""); err != nil {
+	if err := datadir.CheckOwnedByCurrentUser(c.Dir, c.RedactedArgs(), ""); err != nil {
 		return err
 	}
 	if err := datadir.FinishReplacing(c.Dir); err != nil {

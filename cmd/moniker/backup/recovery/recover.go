@@ -137,7 +137,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 
 // readMemberRecord returns the record in dir, or an error if this user cannot run the command on a node there.
 func readMemberRecord(dir, command string) (r datadir.Record, err error) {
-	if err := datadir.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+	if err := datadir.CheckOwnedByCurrentUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
 		return r, err
 	}
 	if err := datadir.FinishReplacing(dir); err != nil {

@@ -104,7 +104,7 @@ func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams)
 	if from == cmdio.StdinPath {
 		input = ""
 	}
-	if err := datadir.CheckUser(c.Dir, "restore"+strings.TrimPrefix(config.CommandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
+	if err := datadir.CheckOwnedByCurrentUser(c.Dir, "restore"+strings.TrimPrefix(config.CommandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
 		return err
 	}
 	if err := datadir.CheckEmpty(c.Dir); err != nil {

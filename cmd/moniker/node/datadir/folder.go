@@ -67,7 +67,7 @@ type Directory struct {
 // has the directory open, or if the directory belongs to another user.
 func Open(dir string, kind Kind) (*Directory, error) {
 	command := map[Kind]string{Node: "serve", Demo: "demo"}[kind]
-	if err := CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+	if err := CheckOwnedByCurrentUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
 		return nil, err
 	}
 	if err := cli.CheckPlaceholder("--dir", dir); err != nil {

@@ -10,7 +10,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// CheckUser returns an error if dir belongs to another OS user. The error includes a hint that shows how to rerun the
+// CheckOwnedByCurrentUser returns an error if dir belongs to another OS user. The error includes a hint that shows how to rerun the
 // command as that user. The hint is built from the command parameter (the command line without the program name) and
 // the input parameter (the file to pipe to standard input, or ""). Open performs the same check, but does not know
 // the full command line.
@@ -19,7 +19,7 @@ import (
 // own ownership applies. Root may not use another user's data directory, because the owner could not access files
 // that root creates. Non-root users are refused only if they lack permission, so that a root-owned, group-writable
 // volume is usable.
-func CheckUser(dir, command, input string) error {
+func CheckOwnedByCurrentUser(dir, command, input string) error {
 	self := os.Geteuid()
 	owner, usable := self, true
 	for _, path := range []string{dir, filepath.Join(dir, RecordFile), filepath.Join(dir, DemoFile)} {
