@@ -85,11 +85,11 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
-	j.state.confirmation = pendingConfirmation{out.Warned, time.Now()}
+	j.state.confirmation = pendingConfirmation{out.ConfirmationKey, time.Now()}
 	m.searchCursor = cmp.Or(out.Search, m.searchCursor)
 	m.historyCursor = cmp.Or(out.Bookmark, m.historyCursor)
 	switch {
-	case out.Refused && out.Warned != "":
+	case out.Refused && out.ConfirmationKey != "":
 		return requestPlan{}, refusal{codeConfirm, out.Answer}
 	case out.Refused:
 		return requestPlan{}, refusal{eventRefused, out.Answer}

@@ -42,8 +42,8 @@ func (w *testCluster) describeOutcome(line string) string {
 		proposed = out.Command(id.Session{}, 0)
 	}
 	answer := out.Answer
-	if strings.HasPrefix(out.Warned, "/forget ") { // the confirmation has a random code
-		answer = strings.Replace(answer, out.Warned, "/forget CODE", 1)
+	if strings.HasPrefix(out.ConfirmationKey, "/forget ") { // the confirmation has a random code
+		answer = strings.Replace(answer, out.ConfirmationKey, "/forget CODE", 1)
 	}
 	return fmt.Sprintf("%T%+[1]v %v %v %v %v %v %v %q", proposed, out.Refused, out.Shown, out.ClaimNick, out.Go, out.Focus, out.Quit, answer)
 }

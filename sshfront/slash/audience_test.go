@@ -119,7 +119,7 @@ func TestLineForOpenedRoomIsReturned(t *testing.T) {
 		lines = append(lines, Parse(typed))
 	}
 	for _, l := range lines {
-		if out := w.runBegunBefore(l); !out.Refused || !out.Returns || out.Command != nil || out.Answer != openedText {
+		if out := w.runBegunBefore(l); !out.Refused || !out.AmbiguousAudience || out.Command != nil || out.Answer != openedText {
 			t.Errorf("%s: the outcome is %+v", l.Typed, out)
 		}
 		if out := l.Run(w.newCall("alice")); out.Command == nil {

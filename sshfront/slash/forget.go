@@ -27,5 +27,5 @@ func runSlashForget(c Call) Outcome {
 	if err != nil {
 		return c.errorOutcome(err)
 	}
-	return Outcome{Answer: text, Warned: question}
+	return Outcome{Answer: text, ConfirmationKey: question}
 }

@@ -104,7 +104,7 @@ func messageCommands() []Command {
 func postText(c Call, text string, emote bool) Outcome {
 	out := c.toOutcome(c.Post(chat.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
 	partner, _ := c.LookUpPartner()
-	out.With = partner.Display
+	out.PartnerNick = partner.Display
 	return out
 }
 
@@ -240,7 +240,7 @@ func openConversation(c Call, typed string) Outcome {
 	case there.Place == c.Place:
 		return c.answerf("You are already in the DM with %s. /query goes back to %s.", there.PartnerNick, c.Room)
 	}
-	return Outcome{Go: there.Place, With: there.PartnerNick}
+	return Outcome{Go: there.Place, PartnerNick: there.PartnerNick}
 }
 
 // returnToRoom switches from a conversation back to the previous room. If the user is no longer a member of that

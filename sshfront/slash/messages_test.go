@@ -175,7 +175,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	w.users["alice"].place, w.users["alice"].room = "#ops", "#ops"
 	conversation := "@" + string(identityOf("alice")) + "|" + string(identityOf("bob"))
 	for _, line := range []string{"/query BOB", "/query @bob", "/join @bob", "/msg bob"} {
-		if out := w.run("alice", line); out.Go != conversation || out.With != "bob" || out.Command != nil || Parse(line).Says() {
+		if out := w.run("alice", line); out.Go != conversation || out.PartnerNick != "bob" || out.Command != nil || Parse(line).Says() {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
@@ -190,7 +190,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	for _, line := range []string{"/query", "/part"} {
-		if out := w.run("alice", line); out.Go != "#ops" || out.With != "" || out.Command != nil {
+		if out := w.run("alice", line); out.Go != "#ops" || out.PartnerNick != "" || out.Command != nil {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}
@@ -219,7 +219,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
 		t.Errorf("%+v", p)
 	}
-	if out := postText(w.newCall("alice"), "x", false); out.With != "robert" {
+	if out := postText(w.newCall("alice"), "x", false); out.PartnerNick != "robert" {
 		t.Errorf("%+v", out)
 	}
 	late := w.proposedPostForText("alice", "hello") // applied after bob has quit

@@ -58,7 +58,7 @@ func (l Line) Quits() bool { return l.command.Name == "quit" }
 func runSlashNext(c Call) Outcome {
 	if c.NextUnread != nil {
 		if place, with := c.NextUnread(); place != "" {
-			return Outcome{Go: place, With: with}
+			return Outcome{Go: place, PartnerNick: with}
 		}
 	}
 	out := returnTo(c, c.Round)
@@ -79,7 +79,7 @@ func returnTo(c Call, place string) Outcome {
 	if !open {
 		return c.refusef("You cannot go back, so you are still in %s.", c.PlaceTitle())
 	}
-	return Outcome{Go: place, With: with}
+	return Outcome{Go: place, PartnerNick: with}
 }
 
 // numberedRooms returns the user's rooms that Alt-1 to Alt-9 switch to. They are in join order, so that joining

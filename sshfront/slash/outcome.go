@@ -15,23 +15,23 @@ import (
 type Outcome struct {
 	chat.Change // the command to propose, and the note to show after it is accepted
 
-	Answer      string             // reply text, shown only to the calling user
-	Refused     bool               // the command was refused, and the Answer field gives the reason
-	Returns     bool               // restore the refused line to the prompt, because its audience is uncertain
-	Shown       []chathistory.Said // messages to list before the reply text
-	Bold        []string           // words to show in bold in the listed messages
-	Search      *search.Recall     // cursor of the search that found the listed messages
-	Raw         *history.Message   // a message to show as it was typed
-	Draft       string             // text to put in the prompt
-	Pick        id.Event           // message that the draft edits, or message to select after switching places
-	ClaimNick   *lease.Nick        // nickname to claim for the session
-	Go          string             // place to switch to after the proposal is accepted
-	With        string             // current nickname of the conversation partner, after any switch of place; empty for a room or if unchanged
-	Focus       Focus              // how the user's focus changes
-	Code        keycode.Code       // "/key add" code to redeem for the key that the user logged in with
-	Warned      string             // identifies a warning that the user can confirm with the next line
-	Quit        bool               // end the session
-	ReleaseNick bool               // also release the session's nickname when quitting
+	Answer            string             // reply text, shown only to the calling user
+	Refused           bool               // the command was refused, and the Answer field gives the reason
+	AmbiguousAudience bool               // restore the refused line to the prompt, because its audience is uncertain
+	Shown             []chathistory.Said // messages to list before the reply text
+	Bold              []string           // words to show in bold in the listed messages
+	Search            *search.Recall     // cursor of the search that found the listed messages
+	Raw               *history.Message   // a message to show as it was typed
+	Draft             string             // text to put in the prompt
+	Pick              id.Event           // message that the draft edits, or message to select after switching places
+	ClaimNick         *lease.Nick        // nickname to claim for the session
+	Go                string             // place to switch to after the proposal is accepted
+	PartnerNick       string             // current nickname of the conversation partner, after any switch of place; empty for a room or if unchanged
+	Focus             Focus              // how the user's focus changes
+	Code              keycode.Code       // "/key add" code to redeem for the key that the user logged in with
+	ConfirmationKey   string             // identifies a warning that the user can confirm with the next line
+	Quit              bool               // end the session
+	ReleaseNick       bool               // also release the session's nickname when quitting
 
 	Bookmark *Bookmark // cursor for the page that follows the listed messages
 
@@ -54,7 +54,7 @@ func (c Call) toOutcome(change chat.Change, err error) Outcome {
 // errorOutcome converts the error of a chat operation to a refused Outcome.
 func (c Call) errorOutcome(err error) Outcome {
 	r := chat.AsRefusal(err)
-	out := Outcome{Refused: true, Answer: r.In(c.Lang), Warned: r.ConfirmationKey, Returns: r.AmbiguousAudience}
+	out := Outcome{Refused: true, Answer: r.In(c.Lang), ConfirmationKey: r.ConfirmationKey, AmbiguousAudience: r.AmbiguousAudience}
 	if r.Hint != nil {
 		out.Answer = texts.JoinSentences(out.Answer, r.Hint.In(c.Lang))
 	}

@@ -50,7 +50,7 @@ func pickLowestMessage(c Call) Outcome {
 		return out
 	}
 	if partner := c.WithPlace(m.Place).PartnerNick; partner != "" || room.Valid(m.Place) {
-		return Outcome{Go: m.Place, With: partner, Answer: out.Answer}
+		return Outcome{Go: m.Place, PartnerNick: partner, Answer: out.Answer}
 	}
 	return c.refusef("%s Alt-Down selects the last message here.", out.Answer)
 }
@@ -65,7 +65,7 @@ func pickMessage(c Call, m chathistory.Said) Outcome {
 	if _, err := there.SelectedMessage(); err != nil {
 		return c.refusef("That message in %s is too old for a reply or a reaction.", there.PlaceTitle())
 	}
-	return Outcome{Go: m.Place, With: there.PartnerNick, Pick: m.ID}
+	return Outcome{Go: m.Place, PartnerNick: there.PartnerNick, Pick: m.ID}
 }
 
 // loadSearchHit returns the message of hit n of the last search.

@@ -58,7 +58,7 @@ func TestShorteningRetentionAsksUserToConfirmErasure(t *testing.T) {
 		if asked.Command != nil || !strings.HasSuffix(asked.Answer, "To do that, type again: "+line) {
 			t.Errorf("%s: %+v", line, asked)
 		}
-		if run(line, true, asked.Warned).Command == nil || run(line, false, "").Command == nil || run("/keep 2min", true, asked.Warned).Command != nil {
+		if run(line, true, asked.ConfirmationKey).Command == nil || run(line, false, "").Command == nil || run("/keep 2min", true, asked.ConfirmationKey).Command != nil {
 			t.Errorf("%s: it goes ahead only when it is repeated, or for a program", line)
 		}
 	}

@@ -380,7 +380,7 @@ func runSlashFocus(c Call) Outcome {
 		if there.Refused {
 			return there
 		}
-		place, with = cmp.Or(there.Go, place), cmp.Or(there.With, with)
+		place, with = cmp.Or(there.Go, place), cmp.Or(there.PartnerNick, with)
 	} else if c.Args != "" {
 		with = ""
 		place, errText = resolveJoinedRoom(c, c.Args)
@@ -397,7 +397,7 @@ func runSlashFocus(c Call) Outcome {
 		Answer: c.Lang.Text("Only %s is shown now. Messages elsewhere are counted above the prompt. To show them: /focus off", title),
 	}
 	if place != c.Place {
-		out.Go, out.With = place, with
+		out.Go, out.PartnerNick = place, with
 	}
 	return out
 }

@@ -15,7 +15,7 @@ import (
 // contextLines is how many messages /context shows on each side of a search hit.
 const contextLines = 5
 
-// hitsShown is the value of Outcome.Warned after a reply that shows numbered search hits.
+// hitsShown is the value of Outcome.ConfirmationKey after a reply that shows numbered search hits.
 const hitsShown = "/search"
 
 func newFinder(c Call) search.Finder { return search.Finder{Reader: c.HistoryReader()} }
@@ -84,7 +84,7 @@ func runSearch(c Call) Outcome {
 	}
 	slices.Reverse(shown)
 	q, reader := queries[0], newSearchUser(c)
-	out := Outcome{Shown: shown, Bold: q.Terms, Search: r.With(page, shown), Warned: hitsShown}
+	out := Outcome{Shown: shown, Bold: q.Terms, Search: r.With(page, shown), ConfirmationKey: hitsShown}
 	var lines []string
 	add := func(sentences ...string) {
 		if line := strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " "); line != "" {
@@ -148,7 +148,7 @@ func showSearchHitContext(c Call) Outcome {
 		return c.refusef("Your last search has the numbers %d to %d.", r.Forgotten+1, r.Forgotten+len(r.Hits))
 	}
 	around, missing := newFinder(c).SurroundingMessages(at, contextLines)
-	out := Outcome{Shown: around, Search: r, Warned: hitsShown}
+	out := Outcome{Shown: around, Search: r, ConfirmationKey: hitsShown}
 	if explanation := newSearchUser(c).ExplainMissingMessages(missing); explanation != nil {
 		out.Answer = explanation.In(c.Lang)
 	}

@@ -233,8 +233,8 @@ func (w *testCluster) runAndApply(name, line string) (Outcome, fsm.Answer) {
 		a = w.propose(u.session.Incarnation, out.Command(u.session, u.token))
 	}
 	if out.Go != "" && (out.Command == nil || a.Code == fsm.OK) {
-		u.place, u.with, u.focus = out.Go, out.With, false
-		if out.With == "" {
+		u.place, u.with, u.focus = out.Go, out.PartnerNick, false
+		if out.PartnerNick == "" {
 			u.room = out.Go
 		}
 	}
@@ -264,10 +264,10 @@ func (w *testCluster) mustRunAndApply(name, line string) Outcome {
 func (w *testCluster) mustConfirm(name, line string) Outcome {
 	w.t.Helper()
 	asked := w.run(name, line)
-	if !asked.Refused || asked.Warned == "" {
+	if !asked.Refused || asked.ConfirmationKey == "" {
 		w.t.Fatalf("%s types %s, and is not asked: %q", name, line, asked.Answer)
 	}
-	w.call.PendingConfirmation = asked.Warned
+	w.call.PendingConfirmation = asked.ConfirmationKey
 	defer func() { w.call.PendingConfirmation = "" }()
 	return w.mustRunAndApply(name, line)
 }

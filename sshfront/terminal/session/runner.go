@@ -138,10 +138,10 @@ func (r *lineRunner) postMessage(l slash.Line) {
 	out := l.Run(r.commandContext())
 	r.pendingConfirmation = ""
 	if out.Refused {
-		r.returnRefusedLineToPrompt(l, out.Answer, out.Returns)
+		r.returnRefusedLineToPrompt(l, out.Answer, out.AmbiguousAudience)
 		return
 	}
-	r.updatePartnerNick(out.With)
+	r.updatePartnerNick(out.PartnerNick)
 	r.propose(proposal{line: l, message: true, Change: out.Change})
 }
 
@@ -187,8 +187,8 @@ func (r *lineRunner) runCommand(l slash.Line) {
 		r.timeline.InvalidateLastOwnMessage()
 	}
 	out := l.Run(r.commandContext())
-	r.pendingConfirmation = out.Warned
-	if out.Warned != "" {
+	r.pendingConfirmation = out.ConfirmationKey
+	if out.ConfirmationKey != "" {
 		r.queue.Asked()
 	}
 	r.applyLocalOutcome(l, out)
@@ -214,7 +214,7 @@ func (r *lineRunner) runCommand(l slash.Line) {
 // applyLocalOutcome applies the part of a command's outcome that needs no response from the cluster.
 func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
 	if out.Go != "" && out.Command == nil {
-		r.places.enterRequestedPlace(l, out.Go, out.With)
+		r.places.enterRequestedPlace(l, out.Go, out.PartnerNick)
 		r.selector.selectMessage(out.Pick)
 	}
 	if out.TryDesktop {
@@ -222,8 +222,8 @@ func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
 	}
 	r.timeline.ShowResults(out)
 	switch {
-	case out.Returns && l.Says():
-		r.returnRefusedLineToPrompt(l, out.Answer, out.Returns)
+	case out.AmbiguousAudience && l.Says():
+		r.returnRefusedLineToPrompt(l, out.Answer, out.AmbiguousAudience)
 	case out.Refused:
 		if l.Says() {
 			r.echoCommand(l.Typed) // Show the user which line was refused.
@@ -251,7 +251,7 @@ func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
 		r.timeline.SetFocus(out.Focus == slash.FocusOn)
 	}
 	if out.Go == "" {
-		r.updatePartnerNick(out.With)
+		r.updatePartnerNick(out.PartnerNick)
 	}
 }
 
