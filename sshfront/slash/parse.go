@@ -126,9 +126,9 @@ func startsWithAny(text, chars string) bool {
 	return strings.ContainsAny(foldWidth(string(r)), chars)
 }
 
-// CodeOf extracts the code from "/key CODE", typed by a user who has no nickname yet. The form "key CODE" is accepted
+// ParseKeyCode extracts the code from "/key CODE", typed by a user who has no nickname yet. The form "key CODE" is accepted
 // too, because a line with a space cannot be mistaken for a nickname.
-func CodeOf(line string) (keycode.Code, bool) {
+func ParseKeyCode(line string) (keycode.Code, bool) {
 	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsSpace) {
 		return "", false
 	}

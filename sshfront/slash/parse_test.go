@@ -22,7 +22,7 @@ func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
 			t.Errorf("%q: %q, command %v, want %q", line, name+"|"+args, l.Command, want)
 		}
 	}
-	if code, is := CodeOf("keyboardplayers"); is {
+	if code, is := ParseKeyCode("keyboardplayers"); is {
 		t.Errorf("a nickname is read as the code %q", string(code))
 	}
 	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／(^o^)＼", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
@@ -139,7 +139,7 @@ func TestPendingPairingCodeIsNeverShownToOthers(t *testing.T) {
 			}
 		}
 		for _, line := range []string{"/key " + typed, "、key　" + typed, "/key" + typed, "key " + typed} {
-			if got, ok := CodeOf(line); !ok || got != code {
+			if got, ok := ParseKeyCode(line); !ok || got != code {
 				t.Errorf("%q is read as %q", line, string(got))
 			}
 		}

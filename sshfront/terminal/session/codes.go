@@ -45,7 +45,7 @@ func (c pairingCodeRedeemer) parseCode(typed string) (keycode.Code, bool) {
 	if code, is := keycode.Parse(typed); is && c.lifecycle.lastActivePhase() == needsCode {
 		return code, true
 	}
-	if code, is := slash.CodeOf(typed); is {
+	if code, is := slash.ParseKeyCode(typed); is {
 		return code, true
 	}
 	return keycode.Looks(typed)
