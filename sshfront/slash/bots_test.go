@@ -237,7 +237,7 @@ func TestPasteAfterBotCommandThatResemblesJoinIsRefused(t *testing.T) {
 	w.connectBot("dice", "coin")
 	c := w.newCall("alice")
 	l := ParsePasted(c, "/coin #team\nsecret")
-	if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
+	if got := l.Run(c); l.PostsOrEdits() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
 		t.Errorf("got %+v", got)
 	}
 }

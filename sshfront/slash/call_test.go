@@ -10,7 +10,7 @@ import (
 func TestCallIsParsedLikeMsg(t *testing.T) {
 	w := newBotCluster(t)
 	describe := func(l Line) [6]bool {
-		return [...]bool{l.Command, l.Private(), l.Says(), l.Plain(), l.NeedsPlace(), l.Moves()}
+		return [...]bool{l.Command, l.Private(), l.PostsOrEdits(), l.Plain(), l.NeedsPlace(), l.Moves()}
 	}
 	for _, form := range []string{"/NAME bob secret", "  /NAME bob secret", "、NAME bob secret", "／NAME bob secret", " /NAME bob a\nsecret", "//NAME bob hi"} {
 		for name, model := range map[string]string{"call": "msg", "CALL": "MSG", "cal": "mgs", "clal": "mgs", "calll": "mgs"} {

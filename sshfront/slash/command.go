@@ -310,10 +310,10 @@ func changesAudienceBeforeMoreLines(text string) bool {
 	return (l.Moves() && !l.command.FreeText) || l.command.narrowsAudience
 }
 
-// Says reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
+// PostsOrEdits reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
 // order, is displayed once it is committed, and is returned to its author if it cannot be sent. Other commands run
 // immediately.
-func (l Line) Says() bool {
+func (l Line) PostsOrEdits() bool {
 	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
@@ -321,7 +321,7 @@ func (l Line) Says() bool {
 func (l Line) BuiltIn() bool { return l.known }
 
 // Posts reports whether the line writes a new message.
-func (l Line) Posts() bool { return l.Says() && !l.command.Points }
+func (l Line) Posts() bool { return l.PostsOrEdits() && !l.command.Points }
 
 // Reads reports whether the line is a read-only command.
 func (l Line) Reads() bool { return l.command.Reads != nil && l.command.Reads(l.args) }

@@ -89,7 +89,7 @@ func TestLinesAfterJoinInOnePasteAreNotPostedToCurrentRoom(t *testing.T) {
 	c := w.newCall("alice")
 	for _, text := range []string{"/join #team\nsecret", "/query bob\nsecret", "/private #team\n/invite bob", "/private\nsecret", " /join #team\nsecret", "/jion #team\nsecret"} {
 		l := ParsePasted(c, text)
-		if got := l.Run(c); l.Says() || !got.Refused || !strings.Contains(got.Answer, "two slashes") {
+		if got := l.Run(c); l.PostsOrEdits() || !got.Refused || !strings.Contains(got.Answer, "two slashes") {
 			t.Errorf("%q: %+v", text, got)
 		}
 		if escaped := Parse("/" + text); escaped.Command || escaped.Text != text {
@@ -103,7 +103,7 @@ func TestParsedLineReportsWhetherItPostsMessage(t *testing.T) {
 		"hello": true, "//me": true, "/me": false, "/me ": false, "/ME x": true, "/msg bob x": true, "/reply x": true,
 		"/names": false, "/nick x": false, "/frobnicate x": false, "/": false,
 	} {
-		if got := Parse(line).Says(); got != want {
+		if got := Parse(line).PostsOrEdits(); got != want {
 			t.Errorf("%q: %v", line, got)
 		}
 	}

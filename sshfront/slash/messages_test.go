@@ -175,7 +175,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	w.users["alice"].place, w.users["alice"].room = "#ops", "#ops"
 	conversation := "@" + string(identityOf("alice")) + "|" + string(identityOf("bob"))
 	for _, line := range []string{"/query BOB", "/query @bob", "/join @bob", "/msg bob"} {
-		if out := w.run("alice", line); out.Go != conversation || out.PartnerNick != "bob" || out.Command != nil || Parse(line).Says() {
+		if out := w.run("alice", line); out.Go != conversation || out.PartnerNick != "bob" || out.Command != nil || Parse(line).PostsOrEdits() {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

@@ -26,7 +26,7 @@ func TestCommandsAcceptFullWidthCharacters(t *testing.T) {
 		t.Errorf("a nickname is read as the code %q", string(code))
 	}
 	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／(^o^)＼", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
-		if l := Parse(text); l.Command || l.Text != text || !l.Says() || !l.Plain() || l.Moves() {
+		if l := Parse(text); l.Command || l.Text != text || !l.PostsOrEdits() || !l.Plain() || l.Moves() {
 			t.Errorf("%q is a command, or says %q", text, l.Text)
 		}
 	}

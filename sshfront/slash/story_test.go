@@ -31,7 +31,7 @@ func (s *transcript) enterLine(name, line string) {
 	p := s.users[name]
 	prompt, before := s.newCall(name).PlaceTitle()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
 	out, a := s.runAndApply(name, line)
-	if !Parse(line).Says() || out.Refused {
+	if !Parse(line).PostsOrEdits() || out.Refused {
 		s.print(prompt + line)
 	}
 	for _, m := range out.Shown {
@@ -57,7 +57,7 @@ func (s *transcript) enterLine(name, line string) {
 	if a.Code != fsm.OK {
 		s.t.Fatalf("%s: refused with %d", line, a.Code)
 	}
-	if Parse(line).Says() {
+	if Parse(line).PostsOrEdits() {
 		s.printMessage(p, chathistory.Said{Place: p.place, Message: s.justPostedMessage(p, before)})
 	}
 	if out.Go != "" {

@@ -164,7 +164,7 @@ func (q *Queue) Drafts() []Draft {
 		lines = slices.Insert(lines, 0, u)
 	}
 	for _, l := range q.waiting {
-		if l.Says() {
+		if l.PostsOrEdits() {
 			lines = append(lines, l.held())
 		}
 	}

@@ -188,7 +188,7 @@ func (q *Queue) HoldWaiting() (held bool) {
 		switch {
 		case !q.screen.Kind.HasPrompt():
 			q.showNotSent(l.Typed)
-		case l.Says():
+		case l.PostsOrEdits():
 			q.keep(l.held())
 			held = held || q.isNear(l.held())
 		default:

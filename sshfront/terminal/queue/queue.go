@@ -101,7 +101,7 @@ func (q *Queue) Next() *Line {
 // Pop makes the oldest waiting line the running line.
 func (q *Queue) Pop() {
 	q.running, q.isRunning = q.shift(), true
-	if q.running.Says() {
+	if q.running.PostsOrEdits() {
 		q.closeDrafts()
 	}
 }

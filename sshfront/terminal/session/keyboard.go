@@ -392,7 +392,7 @@ func (k *keyboard) tryEnqueueSplitParts(original queue.Line) bool {
 // yet. If it returns true, the command has been charged to the rate limit. A command that switches places never
 // bypasses the queue, because its position in the queue separates the old place's lines from the new place's lines.
 func (k *keyboard) canBypassQueue(l slash.Line) bool {
-	return k.user.HasNick() && k.mustHoldInput() && !l.Says() && !l.Moves() && !k.runner.throttleLine(l)
+	return k.user.HasNick() && k.mustHoldInput() && !l.PostsOrEdits() && !l.Moves() && !k.runner.throttleLine(l)
 }
 
 // explainTooLong returns an explanation if a line exceeds the length limit, and "" otherwise. A slash command gets a

@@ -58,7 +58,7 @@ func (r *lineRunner) runQueuedLines() {
 
 // admitLine reports whether l may run now. If so, the line is charged to the rate limit.
 func (r *lineRunner) admitLine(l slash.Line) bool {
-	return !(r.mustHoldInput() && l.Says()) && r.reconciler.verifyCurrentPlace() && r.ensureRetrySafe(l) && !r.throttleLine(l)
+	return !(r.mustHoldInput() && l.PostsOrEdits()) && r.reconciler.verifyCurrentPlace() && r.ensureRetrySafe(l) && !r.throttleLine(l)
 }
 
 // throttleLine reports whether a line must wait for the rate limit. If it need not wait, the line is charged to the
@@ -117,7 +117,7 @@ func (r *lineRunner) ensureRetrySafe(l slash.Line) bool {
 		return true
 	case r.isMutatingCommand(l):
 		p.begun = l.ID
-	case !l.Says():
+	case !l.PostsOrEdits():
 		return true
 	case p.unacked < people.FewKeyedPosts:
 		p.unacked++
@@ -170,7 +170,7 @@ func (r *lineRunner) returnRefusedLineToPrompt(l slash.Line, explanation string,
 // echoAndRunCommand runs a slash command. It echoes the command first, unless it is a message or a keyboard shortcut.
 func (r *lineRunner) echoAndRunCommand(l slash.Line) {
 	r.timeline.CatchUp() // The user's last message must appear above the response.
-	if !l.Says() && l.Key == "" {
+	if !l.PostsOrEdits() && l.Key == "" {
 		r.echoCommand(l.Typed)
 	}
 	r.runCommand(l)
@@ -207,7 +207,7 @@ func (r *lineRunner) runCommand(l slash.Line) {
 	case out.ClaimNick != nil:
 		r.login.startClaim(l, *out.ClaimNick)
 	case out.Command != nil:
-		r.propose(proposal{line: l, message: l.Says(), Change: out.Change, nextRoom: out.Go, offerScan: out.OfferScan})
+		r.propose(proposal{line: l, message: l.PostsOrEdits(), Change: out.Change, nextRoom: out.Go, offerScan: out.OfferScan})
 	}
 }
 
@@ -222,10 +222,10 @@ func (r *lineRunner) applyLocalOutcome(l slash.Line, out slash.Outcome) {
 	}
 	r.timeline.ShowResults(out)
 	switch {
-	case out.AmbiguousAudience && l.Says():
+	case out.AmbiguousAudience && l.PostsOrEdits():
 		r.returnRefusedLineToPrompt(l, out.Answer, out.AmbiguousAudience)
 	case out.Refused:
-		if l.Says() {
+		if l.PostsOrEdits() {
 			r.echoCommand(l.Typed) // Show the user which line was refused.
 			r.screen.ShowUnsent(out.Answer)
 			r.queue.HasDropped = true
