@@ -46,7 +46,7 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 	if r.Event == record.Message || r.Event == record.Edited {
 		out.Mention, out.Verbatim = a.classifier.IsEventForUser(e), e.Verbatim
 	}
-	a.client.Past().View(func(st *fsm.State) {
+	a.client.HistoryReader().View(func(st *fsm.State) {
 		_, out.Bot = st.Bots().Get(r.Owner)
 		switch r.Event {
 		case record.Joined, record.Left:
@@ -76,7 +76,7 @@ func (a *annotator) annotateMessage(m chathistory.Said) event {
 		Event: a.quoter.AttachQuote(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
 		Mention: a.classifier.IsForUser(m.Place, &m.Message), Verbatim: m.Verbatim,
 	}
-	a.client.Past().View(func(st *fsm.State) { _, out.Bot = st.Bots().Get(m.From) })
+	a.client.HistoryReader().View(func(st *fsm.State) { _, out.Bot = st.Bots().Get(m.From) })
 	return out
 }
 

@@ -58,10 +58,10 @@ func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
 	missing := skippedEvent{Event: record.Skipped, After: record.ID(page.After), Places: []gap{}, Incomplete: page.Missing.Flags().Incomplete}
 	who, listed := e.client.Identity(), map[string]bool{}
 	for _, g := range page.Missing.Gaps {
-		oldest := e.client.Past().FirstMessageAfterGap(g)
+		oldest := e.client.HistoryReader().FirstMessageAfterGap(g)
 		places := []string{g.Place}
 		if g.Place == "" {
-			e.client.Past().View(func(st *fsm.State) { places = st.Rooms().Reads(who) })
+			e.client.HistoryReader().View(func(st *fsm.State) { places = st.Rooms().Reads(who) })
 		}
 		for _, place := range places {
 			one := gap{Room: place, Until: record.ID(oldest.ID), Time: record.Time(oldest.Wall)}

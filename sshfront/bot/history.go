@@ -104,7 +104,7 @@ func (j *requestJob) searchMessages() (s requestPlan, err error) {
 	if err != nil {
 		return s, err
 	}
-	finder := search.Finder{Reader: client.Past()}
+	finder := search.Finder{Reader: client.HistoryReader()}
 	page := finder.Find([]search.Query{q}, before, limit)
 	all, missing := finder.Read(page.Hits)
 	missing.Add(page.Missing)

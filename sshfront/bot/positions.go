@@ -28,7 +28,7 @@ func (p *readPositions) get(place string) id.Event { return p.known[place] }
 
 // latest returns the bot's or the state machine's read position for a place, whichever is later.
 func (p *readPositions) latest(c *host.Client, place string) id.Event {
-	at := fsm.Query(c.Past().View, func(st *fsm.State) id.Event {
+	at := fsm.Query(c.HistoryReader().View, func(st *fsm.State) id.Event {
 		return st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()})
 	})
 	return at.Max(p.get(place))
@@ -37,7 +37,7 @@ func (p *readPositions) latest(c *host.Client, place string) id.Event {
 // update merges the state machine's read positions into p and returns the places whose position advanced.
 func (p *readPositions) update(c *host.Client, now time.Time) (later []string) {
 	p.nextPoll = now.Add(positionPollInterval)
-	c.Past().View(func(st *fsm.State) {
+	c.HistoryReader().View(func(st *fsm.State) {
 		for _, place := range st.Rooms().Reads(c.Identity()) {
 			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()}); at.After(p.known[place]) {
 				p.known[place], later = at, append(later, place)
@@ -74,13 +74,13 @@ type readPosition struct {
 func newReadPosition(c *host.Client, place string, at id.Event) readPosition {
 	p := readPosition{Room: place, Read: record.ID(at)}
 	if other, private := chat.Partner(place, c.Identity()); private {
-		c.Past().View(func(st *fsm.State) {
+		c.HistoryReader().View(func(st *fsm.State) {
 			p.Room = ""
 			p.To = chat.PartnerNick(st, place, c.Identity())
 			p.ToOwner = other
 		})
 	}
-	if last, found := c.Past().First(chathistory.Query{Places: chathistory.FullHistorySpans(place), Before: at.Next()}); found {
+	if last, found := c.HistoryReader().First(chathistory.Query{Places: chathistory.FullHistorySpans(place), Before: at.Next()}); found {
 		p.Micros = int64(last.Wall)
 	}
 	return p

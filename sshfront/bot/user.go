@@ -99,7 +99,7 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		return j.testPush()
 	case out.Raw != nil:
 		out.Shown = []chathistory.Said{{Place: c.Place, Message: *out.Raw}}
-		if row, found := j.user.Client().Past().Find("", out.Raw.ID); found { // An ID may name a message of another place.
+		if row, found := j.user.Client().HistoryReader().Find("", out.Raw.ID); found { // An ID may name a message of another place.
 			out.Shown[0].Place = row.Place
 		}
 	}

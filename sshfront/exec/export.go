@@ -23,7 +23,7 @@ func (c command) export() int {
 		return c.exit(err)
 	}
 	pages := 0
-	result, err := export.Export{View: c.Host.View, Archive: c.Client.Past().Archive, Out: c.Out, Continue: func() error {
+	result, err := export.Export{View: c.Host.View, Archive: c.Client.HistoryReader().Archive, Out: c.Out, Continue: func() error {
 		if reason := c.Client.NotAllowed(); reason != "" {
 			c.Cancel(accessRevokedError(reason))
 			return errors.New(reason)

@@ -310,7 +310,7 @@ func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
 	skipped := notice{Event: record.Skipped, After: record.ID(p.After)}
 	for _, gap := range p.Missing.Gaps {
-		skipped.Until = record.ID(r.c.Client.Past().FirstMessageAfterGap(gap).ID)
+		skipped.Until = record.ID(r.c.Client.HistoryReader().FirstMessageAfterGap(gap).ID)
 		n := skipped
 		n.phrase = chathistory.ExplainHistoryGap(gap, r.placeTitle(), n.After, n.Until)
 		if r.mentions {

@@ -40,7 +40,7 @@ type searchCommand struct {
 
 func (c command) search() int {
 	c.args = search.Split(c.text)
-	s := searchCommand{readCommand: readCommand{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.Past()}}
+	s := searchCommand{readCommand: readCommand{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.HistoryReader()}}
 	if len(c.args) > maxArgs {
 		return c.usageError("the command has too many words.")
 	}

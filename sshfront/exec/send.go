@@ -272,7 +272,7 @@ func (s *sendCommand) sendMessage(text string) error {
 	s.bytesSinceMessage, s.since = 0, time.Time{}
 	s.hasFirstMessage = true
 	if asksForCall { // also if an earlier command has sent the message, so that a retry does not hide a refused call
-		posted, found := c.Client.Past().Find(s.place, cmp.Or(at, s.sender.SkippedFirst))
+		posted, found := c.Client.HistoryReader().Find(s.place, cmp.Or(at, s.sender.SkippedFirst))
 		s.hasCalled = posted.Call || (!found && actor.HasCalled(text, before))
 	}
 	if err := s.checkCallWord(text); err != nil {
@@ -293,7 +293,7 @@ func (s *sendCommand) sendMessage(text string) error {
 	if !s.json {
 		return nil
 	}
-	posted, found := c.Client.Past().Find(s.place, at)
+	posted, found := c.Client.HistoryReader().Find(s.place, at)
 	if !found { // the room's retention has already dropped the message
 		posted.ID = at
 		posted.From = c.Client.Identity()

@@ -30,7 +30,7 @@ func TestArchiveReadsAreSerializedPerUser(t *testing.T) {
 		archive := &blockingArchive{release: make(chan struct{})}
 		h := New(Config{Archive: archive})
 		read := func(ctx context.Context, who id.Identity) error {
-			_, err := (&Client{host: h, who: who}).Past().Archive.Select(ctx, archival.Query{})
+			_, err := (&Client{host: h, who: who}).HistoryReader().Archive.Select(ctx, archival.Query{})
 			return err
 		}
 		var wg sync.WaitGroup

@@ -83,7 +83,7 @@ func (c *Client) authorizedPage(place string, rows []archival.Row, missing chath
 // page. The only possible error is ErrAccessDenied.
 func (c *Client) List(s Selection, budget chathistory.Budget) (p Page, next id.Event, err error) {
 	q, openEnded := c.buildQuery(s, c.host.currentPosition().Event)
-	cursor, limit := c.Past().Open(q), budget.Rows
+	cursor, limit := c.HistoryReader().Open(q), budget.Rows
 	budget.Rows++ // read one extra row to find out whether another page follows
 	rows, missing := cursor.Next(budget)
 	next = cursor.Position()
@@ -123,9 +123,9 @@ func (c *Client) OpenBacklog(s Selection, n int) *Backlog {
 	end.Event = end.Event.Max(s.After) // this node may lag behind the node that the client used before
 	b := &Backlog{client: c, place: s.Place, end: end, after: s.After, openEnded: openEnded}
 	if n == AllMessages {
-		b.rows = c.Past().Open(q)
+		b.rows = c.HistoryReader().Open(q)
 	} else {
-		b.rows = c.Past().Tail(q, n)
+		b.rows = c.HistoryReader().Tail(q, n)
 	}
 	return b
 }

@@ -82,8 +82,8 @@ func (c *Client) Actor() chat.Actor {
 	}
 }
 
-// Past returns a reader for the message history that the user may see.
-func (c *Client) Past() chathistory.Reader {
+// HistoryReader returns a reader for the message history that the user may see.
+func (c *Client) HistoryReader() chathistory.Reader {
 	return chathistory.Reader{View: c.host.View, Archive: c.host.serializedArchiveForUser(c.who), Who: c.who}
 }
 

@@ -66,7 +66,7 @@ func (f *Quoter) findArchivedMessage(place string, replyTo id.Event) (m history.
 	if f.StateOnly {
 		return m, false
 	}
-	reader := f.Client.Past()
+	reader := f.Client.HistoryReader()
 	reader.Ignored = true
 	rows, missing := reader.Get(chathistory.Ref{Place: place, ID: replyTo})
 	f.StateOnly = missing.Unavailable != nil

@@ -53,7 +53,7 @@ func (t *Tracker) awaitsFirstEntry(place string) bool {
 		return false
 	}
 	rule := t.config.Rule()
-	earlier := rule.FindEarlier(t.config.User.Client().Past(), place)
+	earlier := rule.FindEarlier(t.config.User.Client().HistoryReader(), place)
 	return len(earlier.Hits) > 0 || earlier.Err != nil
 }
 

@@ -67,7 +67,7 @@ func (t *Tracker) ForgetUnlisted() { t.unlisted = nil }
 // which must print them and call AwaitKey.
 func (t *Tracker) SearchUnlisted(limit int, list func([]archival.Row)) chathistory.Missing {
 	t.prune()
-	cursor := t.config.User.Client().Past().Open(t.unlistedQuery())
+	cursor := t.config.User.Client().HistoryReader().Open(t.unlistedQuery())
 	rows, missing := cursor.Next(chathistory.Budget{Rows: limit})
 	searched := cursor.ProgressEventID()
 	for i := range t.unlisted {
@@ -115,7 +115,7 @@ func (t *Tracker) trimUnlisted(seen map[id.Event]bool) {
 // lastEventBeforeMatch scans r and returns the event just before the first matching message. The scan is bounded. If
 // it finds no match, it returns the last event that it reached.
 func (t *Tracker) lastEventBeforeMatch(r messageRange, match func(*history.Message) bool) id.Event {
-	cursor := t.config.User.Client().Past().Open(chathistory.Query{
+	cursor := t.config.User.Client().HistoryReader().Open(chathistory.Query{
 		Places: chathistory.FullHistorySpans(r.place), After: r.after, Before: r.through.Next(), Forward: true,
 		Filter: func(row *archival.Row) bool { return match(&row.Message) },
 	})

@@ -119,7 +119,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			a.about = joinLines(a.about, texts.ExplainMute(l, b, st.Time()))
 		}
 	})
-	a.backlog.extendFromArchive(t.user.Client().Past(), a.at.Event)
+	a.backlog.extendFromArchive(t.user.Client().HistoryReader(), a.at.Event)
 	return a
 }
 
@@ -148,7 +148,7 @@ func (t *Timeline) prepareArrival(kind arrivalKind, left id.Wall) (arrivalInfo, 
 		a.notices = append(a.notices, texts.FormatMotd(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	if left != 0 {
-		if note := t.user.Client().Past().ExplainGapSinceLogout(left, t.screen.FormatTime); note != nil {
+		if note := t.user.Client().HistoryReader().ExplainGapSinceLogout(left, t.screen.FormatTime); note != nil {
 			a.notices = append(a.notices, note.In(t.screen.Prefs.Lang))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // it has searched.
 func (t *Timeline) addEarlierMentions(r *recap, name string) int {
 	rule := t.mentionRule()
-	found := rule.FindEarlier(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), name)
+	found := rule.FindEarlier(t.user.Client().HistoryReader().SkipArchiveIfUnavailable(r.missing), name)
 	r.missing.Add(chathistory.Missing{Unavailable: found.Err})
 	isPrinted := func(h mention.Hit) bool { return slices.Contains(t.Printed.Mentions, h.ID) }
 	r.forUser = append(r.forUser, slices.DeleteFunc(found.Hits, isPrinted)...)

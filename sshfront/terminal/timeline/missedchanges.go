@@ -44,7 +44,7 @@ type changeQuery struct {
 func (t *Timeline) SetFocus(on bool) {
 	t.CatchUp()
 	t.Focus = on
-	c := t.findChanges(t.user.Client().Past(), changeQuery{knownUpTo: t.otherPlacesToCatchUp(id.Event{})}, t.lastConsumedEvent())
+	c := t.findChanges(t.user.Client().HistoryReader(), changeQuery{knownUpTo: t.otherPlacesToCatchUp(id.Event{})}, t.lastConsumedEvent())
 	t.showChanges(&c, reading.Requested)
 	t.reading.ReadChanges()
 	t.reading.KeepRoomForNextLogin()
@@ -69,7 +69,7 @@ func (t *Timeline) findRecapChanges(r *recap) missedChanges {
 		here := cmp.Or(t.reading.LastViewed(t.Place), t.reading.LocalPosition(t.Place), r.unread[0].Read)
 		q.knownUpTo = t.otherPlacesToCatchUp(r.resumeAfter).WithReadPosition(t.Place, here)
 	}
-	c := t.findChanges(t.user.Client().Past().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
+	c := t.findChanges(t.user.Client().HistoryReader().SkipArchiveIfUnavailable(r.missing), q, t.LastShownEvent())
 	// Only a resumed terminal needs a topic notice. After a login or a switch, the room's description shows the topic.
 	if topic := t.takeChangedTopic(); r.kind.isResume() {
 		c.topic = topic

@@ -70,7 +70,7 @@ func (t *Timeline) reprintOffscreenMessages(scrolled []chathistory.Ref) []chathi
 	}
 	var listed []displayMessage
 	rule := t.mentionRule()
-	rows, missing := t.user.Client().Past().Get(refs...)
+	rows, missing := t.user.Client().HistoryReader().Get(refs...)
 	for _, row := range rows {
 		refs = slices.DeleteFunc(refs, func(r chathistory.Ref) bool { return r.ID == row.ID })
 		if rule.ClassifyWithMention(row.Place, &row.Message, true) == mention.ForUser {

@@ -221,7 +221,7 @@ func (t *Timeline) recapHints(r *recap) (all []*lang.Phrase) {
 
 // placeTitle returns the display name of a place, such as "#ops" or "@bob".
 func (t *Timeline) placeTitle(place string) string {
-	return search.Finder{Reader: t.user.Client().Past()}.PlaceTitle(place)
+	return search.Finder{Reader: t.user.Client().HistoryReader()}.PlaceTitle(place)
 }
 
 // formatPlaceList joins the names of the first few places, and appends "..." if there are more.

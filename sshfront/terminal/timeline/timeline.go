@@ -273,7 +273,7 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 	})
 	t.LoadPrefs()
 	t.refreshPrivacy()
-	history := t.user.Client().Past()
+	history := t.user.Client().HistoryReader()
 	missing := mention.LoadOlder(history, places)
 	history = history.SkipArchiveIfUnavailable(missing)
 	missing.Add(mention.LoadOlder(history, g.places))

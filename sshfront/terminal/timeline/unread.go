@@ -280,7 +280,7 @@ func (t *Timeline) RefreshUnreadAfterLocalReads() {
 // memory. If one of them no longer counts as unread, the place's previous count is discarded and its messages are
 // loaded from the archive.
 func (t *Timeline) recheckEvictedUnreadMessages(places []mention.Place, rule *mention.Rule) {
-	reader := t.user.Client().Past()
+	reader := t.user.Client().HistoryReader()
 	for i, loaded := range places {
 		prev := t.unread.places[loaded.Name]
 		isBelow := func(m id.Event, counted mention.Priority) bool {
