@@ -185,7 +185,7 @@ func BenchmarkDue(b *testing.B) {
 	st := newPopulatedHarness(b, benchUsers)
 	for b.Loop() {
 		st.s.Due()
-		st.s.Restless()
+		st.s.NeedsTimestamps()
 	}
 }
 

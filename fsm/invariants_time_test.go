@@ -211,7 +211,7 @@ func TestRepeatedElectionsExtendUnrenewedLeaseOnlyOnce(t *testing.T) {
 	if got := st.leaseDeadline(incA); got != want {
 		t.Fatalf("a third one, restored, moved it to %d from %d", got, want)
 	}
-	if !st.s.Restless() {
+	if !st.s.NeedsTimestamps() {
 		t.Fatal("a lease is not renewed under this leader, and the state is at rest")
 	}
 	st.advanceTime(2 * id.Second)
@@ -242,32 +242,32 @@ func TestRepeatedElectionsExtendUnrenewedLeaseOnlyOnce(t *testing.T) {
 func TestStateNeedsClockUpdatesWhileLeaseRenewalIsOverdue(t *testing.T) {
 	st := newHarness(t)
 	st.renew(incA, incB)
-	if st.s.Restless() {
+	if st.s.NeedsTimestamps() {
 		t.Fatal("all is renewed and the state is restless")
 	}
 	st.advanceTime(ttl/2 + 1)
 	st.applyEntry()
-	if !st.s.Restless() {
+	if !st.s.NeedsTimestamps() {
 		t.Fatal("leases are older than half their ttl and the state is at rest")
 	}
 	st.renew(incA)
-	if !st.s.Restless() {
+	if !st.s.NeedsTimestamps() {
 		t.Fatal("one lease is older than half its ttl and the state is at rest")
 	}
 	st.renew(incB)
-	if st.s.Restless() {
+	if st.s.NeedsTimestamps() {
 		t.Fatal("all is renewed again and the state is restless")
 	}
 	st.startNewLeader()
-	if !st.s.Restless() {
+	if !st.s.NeedsTimestamps() {
 		t.Fatal("a new leader has only extended the leases and the state is at rest")
 	}
 	st.renew(incA)
-	if !st.s.Restless() {
+	if !st.s.NeedsTimestamps() {
 		t.Fatal("one lease is only extended and the state is at rest")
 	}
 	st.renew(incB)
-	if st.s.Restless() {
+	if st.s.NeedsTimestamps() {
 		t.Fatal("all is renewed under the new leader and the state is restless")
 	}
 }

@@ -14,7 +14,7 @@ import (
 // dumpQueryResults formats the results of the state's query methods, including those that use secondary indexes.
 func dumpQueryResults(s *State) string {
 	due, hasDue := s.Due()
-	out := fmt.Sprintln(dumpVisibleState(s), s.Check(), s.Time(), s.Clock(), s.Term(), due, hasDue, s.Restless())
+	out := fmt.Sprintln(dumpVisibleState(s), s.Check(), s.Time(), s.Clock(), s.Term(), due, hasDue, s.NeedsTimestamps())
 	for _, who := range []id.Identity{alice, bob, "SHA256:carol", "SHA256:dave", "SHA256:eve"} {
 		draft, _ := s.Drafts().NewestOf(who)
 		mark, _ := s.Bots().Get(who)

@@ -92,7 +92,7 @@ func checkCommandsScanFewRows(st *harness, inc id.Incarnation) {
 				t.Fatalf("%T: %v, %+v", c, err, out.Answers)
 			}
 			st.s.Due()
-			st.s.Restless()
+			st.s.NeedsTimestamps()
 		}); n > 20 {
 			t.Errorf("%T visited %d rows", c, n)
 		}

@@ -80,7 +80,7 @@ type Summary struct {
 	Check           fsm.Check
 	NextDeadline    id.Time // the next deadline in the state, such as a lease expiry; valid only if HasDeadline is true
 	HasDeadline     bool
-	NeedsTimestamps bool // the leader must commit timestamps even when idle; see fsm.State.Restless
+	NeedsTimestamps bool // the leader must commit timestamps even when idle; see fsm.State.NeedsTimestamps
 
 	LiveLeases int           // number of nodes whose incarnation is live
 	LeaseTTL   time.Duration // the lease.ttl setting
@@ -241,7 +241,7 @@ func (m *Machine) updateSummaryLocked() {
 	if s.Time() != m.Summary().Time {
 		m.lastStamp = m.env.Clock.Boot()
 	}
-	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), NeedsTimestamps: s.Restless()}
+	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), NeedsTimestamps: s.NeedsTimestamps()}
 	sum.NextDeadline, sum.HasDeadline = s.Due()
 	sum.LastErasureIndex, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
 	sum.LiveLeases, sum.LeaseTTL = len(m.lastSeen.nodes), base.Duration(s.Settings().Span(setting.LeaseTTL))
