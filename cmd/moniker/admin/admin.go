@@ -98,9 +98,9 @@ type Config struct {
 	Logger   hclog.Logger          // logs each command that may have changed something; may be nil
 	Resolver Resolver              // resolves the nodes' names for `card`; defaults to net.DefaultResolver
 
-	// Ready is closed when the node first catches up after starting. Until then the node's state may lack all entries
+	// CaughtUp is closed when the node first catches up after starting. Until then the node's state may lack all entries
 	// after its last snapshot, and Age is meaningless. A nil channel means that the node has caught up.
-	Ready <-chan struct{}
+	CaughtUp <-chan struct{}
 
 	// BackupAll writes a backup that includes the archive. While the archive is backfilling, it writes nothing and
 	// returns archival.ErrIncomplete. If BackupAll is nil, Backup is used.

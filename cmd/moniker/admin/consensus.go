@@ -67,10 +67,10 @@ func (c *call) printStateAge() {
 // hasCaughtUp reports whether this node has caught up with the leader at least once since it started.
 func (c *call) hasCaughtUp() bool {
 	select {
-	case <-c.config.Ready:
+	case <-c.config.CaughtUp:
 		return true
 	default:
-		return c.config.Ready == nil
+		return c.config.CaughtUp == nil
 	}
 }
 

@@ -130,7 +130,7 @@ func (n replayingNode) Read(context.Context) error {
 func TestNodeThatIsCatchingUpIsNotTakenForOldData(t *testing.T) {
 	f := newAuditedClusterAtLevel(t, 1)
 	config := f.config()
-	config.Ready = make(chan struct{})
+	config.CaughtUp = make(chan struct{})
 	run := func(line string) callResult {
 		var out, errs strings.Builder
 		exit := dispatchRequest(t.Context(), New(replayingNode{f}, f, config), sshfront.AdminRequest{Args: strings.Fields(line), Stdout: &out, Stderr: &errs})

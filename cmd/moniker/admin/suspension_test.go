@@ -46,7 +46,7 @@ func TestStatusReportsSuspendedLoginsAsDegraded(t *testing.T) {
 func TestStatusDoesNotReportSuspensionFromOldSnapshot(t *testing.T) {
 	f := newSuspendedCluster(t)
 	config := f.config()
-	config.Ready = make(chan struct{})
+	config.CaughtUp = make(chan struct{})
 	var out strings.Builder
 	dispatchRequest(t.Context(), New(f, f, config), sshfront.AdminRequest{Args: []string{"status"}, Stdout: &out, Stderr: &out})
 	if !strings.Contains(out.String(), "feature level") || strings.Contains(out.String(), "suspended") {

@@ -204,7 +204,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	backups := newBackupService(p, node)
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().GapTolerantReader(),
-		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.CaughtUp(), PushURL: p.record.Push,
+		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), CaughtUp: node.CaughtUp(), PushURL: p.record.Push,
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Token.Fingerprint(),
