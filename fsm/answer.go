@@ -105,7 +105,7 @@ type Refusal struct {
 	Conflict lease.Status // the conflicting nickname, if the code is Taken
 	Limit    int64        // the limit that was exceeded or, if the code is NeedsLevel, the required feature level
 	Reason   string       // the reason for a BadValue or for a rate-limited ForgetSelf. If the code is Unwelcome, Reason holds the recipient's direct message preference ("private").
-	Ban      ban.Ban      // the ban or mute that applies, if the code is Barred or Muted
+	Ban      ban.Ban      // the ban or mute that applies, if the code is Banned or Muted
 	Wait     id.Duration  // the minimum time to wait, if the code is TooSoon
 	Room     string       // the room with a look-alike name, if the code is Alike and the user can see that room
 	// Setting names the limit that was reached. Only refuseTooManySessions sets it, to setting.LimitSessions.

@@ -97,7 +97,7 @@
 // State.tables, all in state.go. If users can add rows, the table needs a cost function and must be counted in
 // UserBytes (bounds.go).
 //
-// To add a field to the rows of a table, leave their Code method unchanged, and list a table.ColumnPart in the
+// To add a field to the rows of a table, leave their Serialize method unchanged, and list a table.ColumnPart in the
 // package's Parts under a new section number. The field must be zero below its feature level. Code that sets the
 // field must also write it to the journal.
 //

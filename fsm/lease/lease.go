@@ -138,7 +138,7 @@ func (t *Table) Nick(key string) Status {
 	return t.status(r.Ownership)
 }
 
-// Row returns the stored record of a nickname, or the zero value if there is none. It is faster than Name.
+// Row returns the stored record of a nickname, or the zero value if there is none. It is faster than Nick.
 func (t *Table) Row(key string) Ownership {
 	r, _ := t.names.Get(key)
 	return r.Ownership

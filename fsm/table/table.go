@@ -57,7 +57,7 @@ type Map[K comparable, R Row[K]] interface {
 	// function encodes or decodes a single row. If add is not nil, it is called for each decoded row. Decoding fails
 	// on a duplicate or out-of-order row, so that a table has exactly one encoding.
 	Serialize(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
-	// Image captures the current rows and returns a function that encodes them in the format that Code decodes. That
+	// Image captures the current rows and returns a function that encodes them in the format that Serialize decodes. That
 	// function is safe to call while the map is being modified.
 	Image(row func(*wire.Coder, *R)) func(*wire.Coder)
 

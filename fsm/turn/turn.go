@@ -46,12 +46,12 @@ type Kind byte
 const (
 	LeaderStarted       Kind = iota + 1 // e.Node is the new leader
 	NodeUp                              // a new incarnation of e.Node is live
-	NodeDown                            // the incarnation of e.Node has ended, for reason e.Why
+	NodeDown                            // the incarnation of e.Node has ended, because of e.Cause
 	Granted                             // nickname e.Key was granted to e.Identity with fencing token e.Token
 	Attached                            // e.Session claimed nickname e.Key, which e.Identity already owned
-	Detached                            // e.Session released nickname e.Key for reason e.Why; other sessions may still hold it
-	Graced                              // nickname e.Key lost its last live session for reason e.Why, and entered its grace period
-	Freed                               // nickname e.Key was released or has expired, for reason e.Why
+	Detached                            // e.Session released nickname e.Key because of e.Cause; other sessions may still hold it
+	Graced                              // nickname e.Key lost its last live session because of e.Cause, and entered its grace period
+	Freed                               // nickname e.Key was released or has expired, because of e.Cause
 	Renamed                             // e.Session changed its nickname from e.Old to e.Nick
 	Said                                // e.Identity posted e.Text in e.Place
 	RoomJoined                          // e.Identity joined room e.Place
@@ -65,7 +65,7 @@ const (
 	TokenMade                           // join token e.Key was created
 	TokenSpent                          // e.Node joined with join token e.Key
 	TokenRevoked                        // join token e.Key was revoked
-	Reserved                            // nickname e.Key was reserved for e.Identity, for reason e.Why
+	Reserved                            // nickname e.Key was reserved for e.Identity, because of e.Cause
 	Registered                          // nickname e.Key was registered
 	NotRegistered                       // nickname e.Key was unregistered
 	ProfileChanged                      // e.Identity set a preference or a room's notification level (e.Key) to e.Text; empty means the default
@@ -103,7 +103,7 @@ const (
 	RoomWritable                        // e.Identity allowed all members to post in room e.Place again
 	RoomRetained                        // e.Identity set the retention period of room e.Place to e.For; see room.Room.Retention
 	Expired                             // the messages of e.Place, or of all places, expired up to and including event e.Of
-	Forgotten                           // the messages, conversations and reactions of e.Identity were erased; e.Why is ByOperator or zero
+	Forgotten                           // the messages, conversations and reactions of e.Identity were erased; e.Cause is ByOperator or zero
 	RoomDeleted                         // operator e.By erased all messages of e.Place, and deleted the room unless it is the lobby
 	ClosedDeleted                       // operator e.By erased the messages of the closed rooms named e.Place
 	DefaultSet                          // operator e.By made e.Place a default room, and created it if it did not exist

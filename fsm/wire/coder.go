@@ -7,10 +7,10 @@ type Serializable interface{ Serialize(*Coder) }
 
 // Coder either encodes or decodes a value, so that one list of fields serves both directions:
 //
-//	func (r *Read) Code(x *wire.Coder) {
+//	func (r *Read) Serialize(x *wire.Coder) {
 //		wire.String(x, &r.Place, maxPlace)
 //		wire.String(x, &r.Who, maxIdentity)
-//		r.At.Code(x)
+//		r.At.Serialize(x)
 //	}
 //
 // When encoding, a Coder does not modify the fields. When decoding, it sets them. The first error is sticky, and all
@@ -28,7 +28,7 @@ func (e *Encoder) Coder() *Coder { return (*Coder)(e) }
 // Coder returns a Coder that decodes d's remaining input.
 func (d *Decoder) Coder() *Coder { return (*Coder)(d) }
 
-// Reading reports whether x is decoding. Code methods use it to allocate or validate values during decoding.
+// Reading reports whether x is decoding. Serialize methods use it to allocate or validate values during decoding.
 func (x *Coder) Reading() bool { return x.reading }
 
 // Fail records err unless an earlier error has been recorded.

@@ -22,7 +22,7 @@ func lastOwner(st *fsm.State, key string) (User, bool) {
 	return User{last.Identity, last.Nick}, known
 }
 
-// hasLeftUnderNick reports whether a user currently owns no nickname, and their last nickname was former.Name.
+// hasLeftUnderNick reports whether a user currently owns no nickname, and their last nickname was former.Nick.
 func hasLeftUnderNick(st *fsm.State, former User) bool {
 	p, _ := st.Users().Get(former.ID)
 	return len(st.Lease().Owned(former.ID)) == 0 && strings.EqualFold(p.Nick, former.Nick)

@@ -4,7 +4,7 @@
 //   - Renewer registers an incarnation and renews its lease, which also renews the nicknames of its sessions. When
 //     the incarnation expires or ends otherwise, Renewer registers the next one.
 //   - Seats holds a Seat for each connected user, and claims their nicknames again under the next incarnation.
-//   - HealthMonitor derives the node's health state (Standing) from the age of the lease.
+//   - HealthMonitor derives the node's HealthState from the age of the lease.
 //
 // # Invariants
 //

@@ -110,7 +110,7 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 
 // mayPropose reports whether the node is allowed to forward p. A node may not forward commands of another member's
 // latest incarnation. Commands of older incarnations are allowed, because the state machine ignores them. RaiseLevel
-// is allowed only if all nodes support the level. The Tick, LeaderStart and Found commands may never be forwarded.
+// is allowed only if all nodes support the level. The Tick, LeaderStart and Bootstrap commands may never be forwarded.
 // mayPropose does not take the state lock, which a reader may be holding.
 func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	inc := p.From

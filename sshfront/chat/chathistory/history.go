@@ -61,7 +61,7 @@ type page struct {
 	archival.Page
 
 	// err is the reason why the archive could not be read for this page. If err is set, the page holds only in-memory
-	// messages, and Floors shows where older messages may have been evicted from memory.
+	// messages, and Watermarks shows where older messages may have been evicted from memory.
 	err error
 }
 

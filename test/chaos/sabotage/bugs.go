@@ -92,7 +92,7 @@ func All() []Bug {
 			Name: "ghosts", Summary: "nodes do not report sessions whose connections have ended",
 			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Invariants: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
-				{file: "cluster/internal/incarnation/seat.go", old: "if alreadyLeft || !proposed {", new: "if alreadyLeft || !proposed || how != fsm.GaveUp {"},
+				{file: "cluster/internal/incarnation/seat.go", old: "if alreadyLeft || !proposed {", new: "if alreadyLeft || !proposed || how != fsm.ReleasedNick {"},
 				{file: "cluster/internal/incarnation/renewer.go", old: "if r.straySweeps < 2 {", new: "if r.straySweeps > 0 {"},
 			},
 		},
