@@ -39,15 +39,15 @@ func (t Target) isUnseen(e id.Event) bool { return !t.Shown.IsZero() && e.After(
 // Screen is the terminal state that is needed to interpret an input line.
 type Screen struct {
 	Target            Target
-	LastSent          id.Event // the last message that this terminal has sent
-	LastDeletion      id.Event // the last deletion in the place that another session has made
-	LastDirectMessage Wrote    // the newest direct message that the terminal has shown
+	LastSent          id.Event         // the last message that this terminal has sent
+	LastDeletion      id.Event         // the last deletion in the place that another session has made
+	LastDirectMessage DirectMessageRef // the newest direct message that the terminal has shown
 
 	Seen func(place string) id.Event // returns the newest message shown for a place; may be nil
 }
 
-// Wrote identifies a direct message and its author.
-type Wrote struct {
+// DirectMessageRef identifies a direct message and its author.
+type DirectMessageRef struct {
 	From id.Identity
 	Nick string
 	At   id.Event

@@ -33,7 +33,7 @@ func (w *testCluster) show(place string, messages ...string) Actor {
 		}
 		if f[1] == "alice" {
 			s.Target.Private = at
-			s.LastDirectMessage = Wrote{testUser(f[0]).ID, f[0], at}
+			s.LastDirectMessage = DirectMessageRef{testUser(f[0]).ID, f[0], at}
 		}
 	}
 	a := w.beginLine(place)

@@ -121,7 +121,7 @@ func (t *Timeline) showMessage(p *displayMessage) {
 	t.fillMessage(&m, p)
 	if private && !own && p.ID.After(t.LastDirectSender.At) {
 		t.changes.ReplyTarget = t.changes.ReplyTarget || p.From != t.LastDirectSender.From
-		t.LastDirectSender = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
+		t.LastDirectSender = chat.DirectMessageRef{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	if m.Mentioned || private {
 		rule := t.mentionRule()

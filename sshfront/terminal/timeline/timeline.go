@@ -75,10 +75,10 @@ type Changes struct {
 // Timeline shows cluster events on one terminal. Only the goroutine that runs the session may use it.
 type Timeline struct {
 	Location
-	EventAtLastKey   id.Event     // the last event shown before the user's latest keypress
-	OwnSessions      []id.Session // the sessions that this terminal has had, on any node
-	LastDeletion     id.Event     // the latest deletion in the current place by another session
-	LastDirectSender chat.Wrote   // the sender of the latest direct message to the user
+	EventAtLastKey   id.Event              // the last event shown before the user's latest keypress
+	OwnSessions      []id.Session          // the sessions that this terminal has had, on any node
+	LastDeletion     id.Event              // the latest deletion in the current place by another session
+	LastDirectSender chat.DirectMessageRef // the sender of the latest direct message to the user
 	Printed          ScrollbackState
 	ClearedCount     screen.Marks // what Unanswered returned for the current place before the user entered it
 
