@@ -6,10 +6,10 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 	"moniker/fsm/wire"
 )
 
@@ -67,13 +67,13 @@ func (t *tx) removeFromRoom(name string, who id.Identity, cause turn.Cause, by r
 		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Cause: cause, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
-	t.queueOfflineNotice(who, people.RemovalNotice{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
+	t.queueOfflineNotice(who, users.RemovalNotice{Place: name, Banned: cause == turn.WasBanned, Deleted: cause == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
 	return at
 }
 
 // queueOfflineNotice records a kick or ban of an offline user, to be shown at their next login. It does nothing if
 // the memory limit for user data is reached.
-func (t *tx) queueOfflineNotice(who id.Identity, p people.RemovalNotice) {
+func (t *tx) queueOfflineNotice(who id.Identity, p users.RemovalNotice) {
 	p.Wall = t.Wall
 	if !t.lease.Present(who) && !t.isUserDataFull() {
 		t.users.AddNotice(t.Turn, who, p)
@@ -82,9 +82,9 @@ func (t *tx) queueOfflineNotice(who id.Identity, p people.RemovalNotice) {
 
 // RemovalNotices returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
 // notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
-func (s *State) RemovalNotices(who id.Identity) []people.RemovalNotice {
+func (s *State) RemovalNotices(who id.Identity) []users.RemovalNotice {
 	p, _ := s.users.Get(who)
-	return slices.DeleteFunc(slices.Clone(p.News), func(n people.RemovalNotice) bool {
+	return slices.DeleteFunc(slices.Clone(p.News), func(n users.RemovalNotice) bool {
 		r, exists := s.rooms.Room(n.Place)
 		return exists && r.Wall > n.Wall
 	})
@@ -156,7 +156,7 @@ func (c RoomBan) run(t *tx) Answer {
 	case t.rooms.In(c.Room, c.Who):
 		t.removeFromRoom(c.Room, c.Who, turn.WasBanned, by, c.Reason)
 	case invited:
-		t.queueOfflineNotice(c.Who, people.RemovalNotice{Place: c.Room, Banned: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
+		t.queueOfflineNotice(c.Who, users.RemovalNotice{Place: c.Room, Banned: true, By: by.Who, ByNick: by.Nick, Reason: c.Reason})
 	}
 	return okWithEvent(at)
 }

@@ -18,7 +18,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/fsm/origin"
-	"moniker/fsm/people"
 	"moniker/fsm/presence"
 	"moniker/fsm/profile"
 	"moniker/fsm/refused"
@@ -26,6 +25,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/table"
+	"moniker/fsm/users"
 	"moniker/test/support/long"
 )
 
@@ -50,7 +50,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		session = 500
 		read    = 360
 	)
-	users := limit(setting.LimitPeopleBytes) / user
+	userCount := limit(setting.LimitPeopleBytes) / user
 	conversations := limit(setting.LimitAllBytes) / (boundedlog.KeyCost + boundedlog.EntryCost + history.Message{}.Cost())
 	nodes := limit(setting.LimitMembers)
 	worst := map[table.Section]int{
@@ -58,7 +58,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		// each table can still grow after that limit is reached.
 		table.Nicks:       limit(setting.LimitPeopleBytes),
 		table.Sessions:    limit(setting.LimitAllSessions) * session, // includes the idle status of each session
-		table.Users:       users * people.FewKeyedPosts * 72,
+		table.Users:       userCount * users.FewKeyedPosts * 72,
 		table.Rooms:       limit(setting.LimitAllRooms) * 4 * limit(setting.LimitTopic),
 		table.Reads:       2 * conversations * read,
 		table.Bans:        limit(setting.LimitBans) * (500 + 4*text + ban.MaxReason),
@@ -251,8 +251,8 @@ func fillStrategies() map[string]func(*stateFiller) {
 			})
 		},
 		"message ids": func(m *stateFiller) {
-			m.repeatForAllUsers(people.MaxKeyedPosts, func(i, k int) {
-				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", IdempotencyKey: fmt.Sprintf("%0*d", people.MaxIdempotencyKey, k)})
+			m.repeatForAllUsers(users.MaxKeyedPosts, func(i, k int) {
+				m.enqueue(Post{Session: m.session(i), Token: m.token(i), Room: room.Lobby, Text: "x", IdempotencyKey: fmt.Sprintf("%0*d", users.MaxIdempotencyKey, k)})
 			})
 		},
 	}

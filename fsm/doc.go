@@ -44,7 +44,7 @@
 // state of a lost cluster.
 //
 // Commands change tables. Each table is a small package: lease (nicknames, sessions and node leases), stream, room,
-// history, people (user records), keyring (users with several keys), profile, presence, ban, member, setting,
+// history, users (user records), keyring (users with several keys), profile, presence, ban, member, setting,
 // ownerlog, audit, draft, bot, refused (blocked nicknames), origin (login addresses), learned (host keys that clients
 // have learned) and forgotten (erased users). They share the packages id (identifiers and times), wire (the binary
 // encoding), turn (the events and changes of an entry), table (rows and snapshots), archival (changes for the

@@ -6,11 +6,11 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 )
 
 func TestSnapshotIsUnaffectedByLaterEntries(t *testing.T) {
@@ -171,7 +171,7 @@ func TestIdempotencyKeyDeduplicatesPostsAcrossNodes(t *testing.T) {
 		t.Fatalf("said again as %+v", a)
 	}
 	st.reloadFromSnapshot()
-	for i := 1; i < people.MaxKeyedPosts; i++ {
+	for i := 1; i < users.MaxKeyedPosts; i++ {
 		post(sessionID(incB, 1), fmt.Sprint("l", i))
 	}
 	if a := post(sessionID(incB, 1), "l0"); a.Event != posted.Event {

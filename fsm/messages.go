@@ -8,10 +8,10 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 	"moniker/fsm/wire"
 )
 
@@ -64,7 +64,7 @@ func (c Post) serializeFields(x *wire.Coder) Command {
 	wire.String(x, &c.Owner, lease.MaxIdentity)
 	x.Bool(&c.Emote)
 	wire.String(x, &c.Text, history.MaxText)
-	wire.String(x, &c.IdempotencyKey, people.MaxIdempotencyKey)
+	wire.String(x, &c.IdempotencyKey, users.MaxIdempotencyKey)
 	wire.AddedPair(x, &c.Form, &c.ReplyTo, c.ReplyTo.Serialize)
 	return c
 }
@@ -176,11 +176,11 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		}
 	}
 	if idempotencyKey != "" {
-		limit := people.MaxKeyedPosts
+		limit := users.MaxKeyedPosts
 		if t.isUserDataFull() {
-			limit = people.FewKeyedPosts
+			limit = users.FewKeyedPosts
 		}
-		t.users.RecordPost(t.Turn, e.Identity, people.KeyedPost{ID: idempotencyKey, At: at}, limit)
+		t.users.RecordPost(t.Turn, e.Identity, users.KeyedPost{ID: idempotencyKey, At: at}, limit)
 	}
 	return at
 }

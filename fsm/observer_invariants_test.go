@@ -8,11 +8,11 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 )
 
 // checkEvents checks an entry's events in order and updates the observer's records.
@@ -297,7 +297,7 @@ func (o *observer) checkPosts(t *observedEntry) {
 }
 
 func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
-	before := people.KeyedPost{ID: c.IdempotencyKey, At: a.Event}
+	before := users.KeyedPost{ID: c.IdempotencyKey, At: a.Event}
 	for _, lines := range o.idempotencyKeys {
 		if c.IdempotencyKey != "" && slices.Contains(lines, before) {
 			return // a retry with the same idempotency key
@@ -334,8 +334,8 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 			o.recordViolation(exactlyOnce, "%s says line %s at %v and said it at %v", e.Identity, c.IdempotencyKey, e.ID, l.At)
 		}
 	}
-	mine = append(mine, people.KeyedPost{ID: c.IdempotencyKey, At: e.ID})
-	o.idempotencyKeys[e.Identity] = mine[max(0, len(mine)-people.MaxKeyedPosts):]
+	mine = append(mine, users.KeyedPost{ID: c.IdempotencyKey, At: e.ID})
+	o.idempotencyKeys[e.Identity] = mine[max(0, len(mine)-users.MaxKeyedPosts):]
 }
 
 // checkHistory checks that a place has all its newest messages, in order.

@@ -7,9 +7,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
+	"moniker/fsm/users"
 )
 
 // These constants identify the invariants that can be checked from outside a replica. Each value is the title of the
@@ -45,8 +45,8 @@ type observer struct {
 	sessions         map[id.Session]sessionRecord
 	incs             map[id.Incarnation]*incarnationRecord
 	messages         map[string][]messageRecord
-	idempotencyKeys  map[id.Identity][]people.KeyedPost
-	deletedUserPosts []people.KeyedPost       // the idempotency keys of users who were deleted in the current entry
+	idempotencyKeys  map[id.Identity][]users.KeyedPost
+	deletedUserPosts []users.KeyedPost        // the idempotency keys of users who were deleted in the current entry
 	preferences      map[preferenceKey]string // the expected value of each preference
 	ignores          map[id.Identity]map[id.Identity]bool
 	loginKeys        map[id.Session]id.Fingerprint  // the key of each session
@@ -125,7 +125,7 @@ func newObserver(s *State) *observer {
 	o := &observer{
 		now: s.Time(), newestToken: s.Lease().Last(), last: id.Event{Index: s.Applied(), Sub: ^uint32(0)},
 		nicks: map[string]lease.Nick{}, names: map[string]nickRecord{}, sessions: map[id.Session]sessionRecord{},
-		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]people.KeyedPost{},
+		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]users.KeyedPost{},
 		preferences: map[preferenceKey]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
 		loginKeys: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
 		previous: summarizeState(s), rooms: newRoomRecords(s), allowlist: readAllowlist(s),

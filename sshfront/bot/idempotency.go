@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"moniker/fsm/id"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 )
 
 // outgoingMessage is a message that a bot wants to post. The cluster posts at most one message per idempotency key.
@@ -31,5 +31,5 @@ func (m outgoingMessage) idempotencyKey() string {
 		fields = fmt.Append(fields, m.reply)
 	}
 	sum := sha256.Sum256(fields)
-	return base64.RawURLEncoding.EncodeToString(sum[:])[:people.MaxIdempotencyKey]
+	return base64.RawURLEncoding.EncodeToString(sum[:])[:users.MaxIdempotencyKey]
 }

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/text/render"
 )
 
@@ -60,7 +60,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 
 // addUser counts p if p is a recent user, and records the user's login keys whose clients have not learned hostKey.
 // It considers only the keys that were recently used or added, and the key that was used last.
-func (h *hostKeyAdoption) addUser(s *fsm.State, p people.User, hostKey id.Fingerprint) {
+func (h *hostKeyAdoption) addUser(s *fsm.State, p users.User, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
 	sessions, keys := s.Lease().SessionsOf(p.ID), s.Keys().OfUser(p.ID)
 	if p.ID.Guest() || len(keys) == 0 || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {

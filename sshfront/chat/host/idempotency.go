@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"moniker/fsm/id"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/text/lang"
 )
 
@@ -44,7 +44,7 @@ type idempotencyKeys struct {
 
 // newIdempotencyKeys returns the key generator for a text. commandKey is the key that the user chose, and may be
 // empty. The ahead sequence yields the first messages of the text, and complete means that no more follow.
-func newIdempotencyKeys(commandKey, place string, remembered []people.KeyedPost, ahead iter.Seq[string], complete bool) *idempotencyKeys {
+func newIdempotencyKeys(commandKey, place string, remembered []users.KeyedPost, ahead iter.Seq[string], complete bool) *idempotencyKeys {
 	if commandKey == "" {
 		return &idempotencyKeys{prefix: rand.Text()[:prefixLen]}
 	}
@@ -92,7 +92,7 @@ func (k *idempotencyKeys) next(text string) (key string, err error) {
 }
 
 // findFirst returns the first message that was sent with these keys, or zero if the cluster does not remember it.
-func (k *idempotencyKeys) findFirst(remembered []people.KeyedPost) id.Event {
+func (k *idempotencyKeys) findFirst(remembered []users.KeyedPost) id.Event {
 	for _, l := range remembered {
 		if rest, ours := strings.CutPrefix(l.ID, k.prefix); ours && len(rest) > chainLen && rest[chainLen:] == "1" {
 			return l.At

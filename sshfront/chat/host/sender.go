@@ -9,7 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/text/fsmtime"
 )
@@ -44,7 +44,7 @@ func (s *CommandSession) NewSender(idempotencyKey string, wait func(context.Cont
 // Send will skip. The ahead sequence yields the first messages, and complete means that no more follow. If Begin is
 // not called, Send decides from the first message alone.
 func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (skipped int) {
-	var remembered []people.KeyedPost
+	var remembered []users.KeyedPost
 	c := s.user.client
 	c.host.View(func(st *fsm.State) {
 		p, _ := st.Users().Get(c.who)

@@ -10,7 +10,7 @@ import (
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/fsm"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/texts"
@@ -384,7 +384,7 @@ func (k *keyboard) tryEnqueueSplitParts(original queue.Line) bool {
 	k.enqueueLines(parts...)
 	// Do not send the parts until "moniker chat" has received them in its resume state. After a failover, the next
 	// node would not know that the user had agreed to split the line.
-	k.runner.retry.unacked = people.FewKeyedPosts
+	k.runner.retry.unacked = users.FewKeyedPosts
 	return true
 }
 

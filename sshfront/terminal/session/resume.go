@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/slash"
@@ -42,8 +42,8 @@ func (r *resumeState) restore(saved *resume.State) {
 	who := *cmp.Or(saved.Who, &resume.Who{})
 	r.timeline.OwnSessions = slices.Clone(firstN(who.Sessions, maxOwnSessions))
 	r.keyboard.stream = who.Stream
-	if who.Stream == "" || len(who.Stream) > people.MaxIdempotencyKey/2 {
-		r.keyboard.stream = rand.Text()[:people.MaxIdempotencyKey/2]
+	if who.Stream == "" || len(who.Stream) > users.MaxIdempotencyKey/2 {
+		r.keyboard.stream = rand.Text()[:users.MaxIdempotencyKey/2]
 	}
 	if t := saved.Title; t != nil {
 		r.screen.Title = screen.Title{Saved: t.Saved, Shown: min(max(0, t.Shown), maxReadPositions)}
@@ -111,7 +111,7 @@ func (r *resumeState) decodeLine(saved resume.Line) (slash.Line, bool) {
 		r.login.absence.unconfirmedCommands = append(r.login.absence.unconfirmedCommands, l.Typed)
 		return slash.Line{}, false
 	}
-	l.ID = saved.ID[:min(len(saved.ID), people.MaxIdempotencyKey)]
+	l.ID = saved.ID[:min(len(saved.ID), users.MaxIdempotencyKey)]
 	l.Target = target
 	l.Form = fsm.Markdown
 	if saved.Verbatim {

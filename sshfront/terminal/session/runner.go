@@ -6,7 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/people"
+	"moniker/fsm/users"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
@@ -119,7 +119,7 @@ func (r *lineRunner) ensureRetrySafe(l slash.Line) bool {
 		p.begun = l.ID
 	case !l.PostsOrEdits():
 		return true
-	case p.unacked < people.FewKeyedPosts:
+	case p.unacked < users.FewKeyedPosts:
 		p.unacked++
 		return true
 	}

@@ -1,7 +1,7 @@
-// Package people holds a record for each known user. The record has the user's most recent nickname and the notices
+// Package users holds a record for each known user. The record has the user's most recent nickname and the notices
 // to show at their next login. It also has the idempotency keys of the user's latest messages, so that a retried
 // message is not posted twice. The package does not track who is online.
-package people
+package users
 
 import (
 	"cmp"
@@ -276,10 +276,10 @@ func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t
 func (t *Table) checkUsers(users iter.Seq[User]) error {
 	for p := range users {
 		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.News) > News {
-			return fmt.Errorf("people: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.News))
+			return fmt.Errorf("users: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.News))
 		}
 		if t.evictable.Has(p.ID) == t.hasName(p.ID) {
-			return fmt.Errorf("people: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.evictable.Has(p.ID))
+			return fmt.Errorf("users: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.evictable.Has(p.ID))
 		}
 	}
 	return nil

@@ -2,13 +2,14 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
+	"testing"
+
 	"moniker/fsm/id"
 	"moniker/fsm/presence"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"strings"
-	"testing"
 )
 
 func TestPreferencesAreSharedAcrossTerminals(t *testing.T) {

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"unicode/utf8"
+
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/presence"
@@ -9,7 +11,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
-	"unicode/utf8"
 )
 
 // SetOwn sets one of the user's preferences, for all their terminals. An empty value restores the default. The
