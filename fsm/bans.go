@@ -84,7 +84,7 @@ func (t *tx) queueOfflineNotice(who id.Identity, p users.RemovalNotice) {
 // notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
 func (s *State) RemovalNotices(who id.Identity) []users.RemovalNotice {
 	p, _ := s.users.Get(who)
-	return slices.DeleteFunc(slices.Clone(p.News), func(n users.RemovalNotice) bool {
+	return slices.DeleteFunc(slices.Clone(p.RemovalNotices), func(n users.RemovalNotice) bool {
 		r, exists := s.rooms.Room(n.Place)
 		return exists && r.Wall > n.Wall
 	})

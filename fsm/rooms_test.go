@@ -154,7 +154,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 		c.reloadFromSnapshot()
 		p, _ := c.s.Users().Get(bob)
 		var got []string
-		for _, n := range p.News {
+		for _, n := range p.RemovalNotices {
 			got = append(got, fmt.Sprint(n.Place, " ", n.Banned, " ", n.By, " ", n.ByNick, " ", n.Reason))
 		}
 		if !slices.Equal(got, want) {
@@ -185,8 +185,8 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	for _, name := range many[1:] {
 		kick(name)
 	}
-	if p, _ := c.s.Users().Get(bob); len(p.News) != users.News || p.News[0].Place != "#m1" {
-		t.Fatalf("%+v", p.News)
+	if p, _ := c.s.Users().Get(bob); len(p.RemovalNotices) != users.News || p.RemovalNotices[0].Place != "#m1" {
+		t.Fatalf("%+v", p.RemovalNotices)
 	}
 	// Banning a user who is not in the room creates a notice only if the user was invited.
 	c.attach(again, bob, nick("bob"))

@@ -56,12 +56,12 @@ type RemovalNotice struct {
 
 // User is the record of a known user.
 type User struct {
-	ID         id.Identity
-	Nick       string // the most recent nickname, in display form
-	Seen       id.Time
-	Wall       id.Wall         // the wall-clock time at which the user was last seen, for display
-	KeyedPosts []KeyedPost     // recent idempotency keys, oldest first; the slice is copy-on-write
-	News       []RemovalNotice // notices for the next login, oldest first; the slice is copy-on-write
+	ID             id.Identity
+	Nick           string // the most recent nickname, in display form
+	Seen           id.Time
+	Wall           id.Wall         // the wall-clock time at which the user was last seen, for display
+	KeyedPosts     []KeyedPost     // recent idempotency keys, oldest first; the slice is copy-on-write
+	RemovalNotices []RemovalNotice // notices for the next login, oldest first; the slice is copy-on-write
 }
 
 // Key returns the identity.
@@ -72,7 +72,7 @@ func (p User) cost() int {
 	for _, l := range p.KeyedPosts {
 		n += 40 + len(l.ID)
 	}
-	for _, m := range p.News {
+	for _, m := range p.RemovalNotices {
 		n += 160 + len(m.Place) + len(m.ByNick) + len(m.Reason)
 	}
 	return n
@@ -88,7 +88,7 @@ func (p *User) Serialize(x *wire.Coder) {
 		wire.String(x, &l.ID, MaxIdempotencyKey)
 		l.At.Serialize(x)
 	})
-	wire.List(x, &p.News, News, func(x *wire.Coder, n *RemovalNotice) {
+	wire.List(x, &p.RemovalNotices, News, func(x *wire.Coder, n *RemovalNotice) {
 		wire.String(x, &n.Place, maxPlace)
 		x.Flags(&n.Banned, &n.Deleted)
 		wire.String(x, &n.By, maxName)
@@ -157,12 +157,12 @@ func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 // Left records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
 func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
-	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0) {
+	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.RemovalNotices) == 0) {
 		return
 	}
 	p.Seen = tn.Now
 	p.Wall = tn.Wall
-	p.News = nil
+	p.RemovalNotices = nil
 	t.put(tn, p)
 }
 
@@ -173,17 +173,17 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n RemovalNotice) {
 	if !ok {
 		return
 	}
-	p.News = appendBounded(p.News, n, News)
+	p.RemovalNotices = appendBounded(p.RemovalNotices, n, News)
 	t.put(tn, p)
 }
 
 // Unsign clears the issuer and the reason from all notices that the given identities caused.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	issuedByAny := func(n RemovalNotice) bool { return slices.Contains(all, n.By) }
-	for _, p := range t.rows.Where(func(p User) bool { return slices.ContainsFunc(p.News, issuedByAny) }) {
-		p.News = slices.Clone(p.News)
-		for i := range p.News {
-			if n := &p.News[i]; issuedByAny(*n) {
+	for _, p := range t.rows.Where(func(p User) bool { return slices.ContainsFunc(p.RemovalNotices, issuedByAny) }) {
+		p.RemovalNotices = slices.Clone(p.RemovalNotices)
+		for i := range p.RemovalNotices {
+			if n := &p.RemovalNotices[i]; issuedByAny(*n) {
 				n.By = ""
 				n.ByNick = ""
 				n.Reason = ""
@@ -275,8 +275,8 @@ func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t
 
 func (t *Table) checkUsers(users iter.Seq[User]) error {
 	for p := range users {
-		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.News) > News {
-			return fmt.Errorf("users: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.News))
+		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.RemovalNotices) > News {
+			return fmt.Errorf("users: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.RemovalNotices))
 		}
 		if t.evictable.Has(p.ID) == t.hasName(p.ID) {
 			return fmt.Errorf("users: %s has a name: %v, and is listed as gone: %v", p.ID, t.hasName(p.ID), t.evictable.Has(p.ID))
