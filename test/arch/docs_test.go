@@ -20,7 +20,7 @@ var (
 	notInSlug       = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 	testName        = regexp.MustCompile(`\b(?:Test|Fuzz|Benchmark|Example)[A-Z]\w*`)
 	// sourcePath matches a path below a top-level directory, or the name of a Go or Markdown file.
-	sourcePath = regexp.MustCompile(`^(?:\./)?((?:fsm|transport|cluster|sshfront|cmd|docs|test|internal|\.ci|\.github)/[\w./*-]*|[\w./*-]+\.(?:go|md))$`)
+	sourcePath = regexp.MustCompile(`^(?:\./)?((?:fsm|transport|cluster|sshfront|cmd|docs|test|\.ci|\.github)/[\w./*-]*|[\w./*-]+\.(?:go|md))$`)
 )
 
 // docIndex holds the Markdown pages of a repository, and the files and tests that the pages can refer to.

@@ -8,16 +8,59 @@ import (
 	"testing"
 )
 
-// allowedImports maps each top-level directory to the directories that its packages may import. A package may import
-// only its own layer and lower layers. Packages under test/ may import everything. Code outside test/ must not import
-// packages under test/, except that test files may import the shared libraries.
-var allowedImports = map[string][]string{
-	"fsm":       {"fsm"},
-	"transport": {"transport"},
-	"cluster":   {"cluster", "fsm", "transport"},
-	"sshfront":  {"sshfront", "fsm"},
-	"cmd":       {"cmd", "cluster", "sshfront", "transport", "fsm"},
-	"test":      {"test", "cmd", "cluster", "sshfront", "transport", "fsm"},
+// order lists the directories from the lowest to the highest. A package belongs to the row of its closest directory,
+// and may import only that row and the rows before it.
+var order = []string{
+	"fsm",
+	"transport",
+	"cluster",
+
+	"sshfront/text",
+	"sshfront/limit",
+	"sshfront/reconnect",
+	"sshfront/chat",
+	"sshfront/slash",
+	"sshfront/exec",
+	"sshfront/bot",
+	"sshfront/terminal",
+	"sshfront",
+
+	"cmd/moniker/cli",
+	"cmd/moniker/node",
+	"cmd/moniker/backup",
+	"cmd/moniker/admin",
+	"cmd/moniker/client",
+	"cmd/moniker/demo",
+	"cmd/moniker/app",
+	"cmd/moniker/package",
+	"cmd/moniker",
+
+	"test",
+}
+
+// keptApart lists, for a top-level directory, the lower ones that it must not import either.
+var keptApart = map[string][]string{"transport": {"fsm"}, "sshfront": {"transport", "cluster"}}
+
+// rowOf returns the index of a package's row in order, or -1. The rows sshfront and cmd/moniker stand only for those two
+// packages, so a new directory below them needs a row.
+func rowOf(pkg string) int {
+	return slices.IndexFunc(order, func(dir string) bool {
+		return pkg == dir || isUnderDir(pkg, dir) && dir != "sshfront" && dir != "cmd/moniker"
+	})
+}
+
+func topLevelDir(pkg string) string {
+	top, _, _ := strings.Cut(pkg, "/")
+	return top
+}
+
+// mayImport reports whether a file may import a package of this module. A test may also import its whole top-level
+// directory and the shared libraries.
+func (f sourceFile) mayImport(pkg string) bool {
+	if f.test && (topLevelDir(pkg) == topLevelDir(f.pkg) || isSharedLibrary(pkg)) {
+		return true
+	}
+	return rowOf(pkg) <= rowOf(f.pkg) && !isUnderDir(pkg, keptApart[topLevelDir(f.pkg)]...)
 }
 
 // isSharedLibrary reports whether the tests of every layer may import a package. The ledger is left out, because its
@@ -29,16 +72,14 @@ func isSharedLibrary(pkg string) bool {
 func TestImportsRespectLayers(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
-			top, _, _ := strings.Cut(f.pkg, "/")
-			allowed, known := allowedImports[top]
-			if !known {
-				report("%s: Go code belongs in cmd, fsm, transport, sshfront, cluster or test", f.path)
+			if rowOf(f.pkg) < 0 {
+				report("%s: Go code belongs in a directory of the table in imports_test.go", f.path)
 				continue
 			}
 			for _, imp := range f.imports() {
 				localPath, ok := strings.CutPrefix(imp, "moniker/")
-				if ok && !isUnderDir(localPath, allowed...) && !(f.test && isSharedLibrary(localPath)) {
-					report("%s: %s may not import %s", f.path, top, imp)
+				if ok && !f.mayImport(localPath) {
+					report("%s: %s may not import %s", f.path, order[rowOf(f.pkg)], imp)
 				}
 				if ok && isUnderDir(f.pkg, "test/support/rig") && !isUnderDir(localPath, "test/support/long", "test/support/ports", "test/support/sources") {
 					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
@@ -51,39 +92,38 @@ func TestImportsRespectLayers(t *testing.T) {
 	}
 	enforceRule(t, r)
 	assertRejects(t, r, "Go code belongs in", exampleFile("util/a.go", ""))
-	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/slash/a.go", `import "moniker/cluster"`))
+	assertRejects(t, r, "Go code belongs in", exampleFile("sshfront/util/a.go", ""))
+	assertRejects(t, r, "sshfront/slash may not import", exampleFile("sshfront/slash/a.go", `import "moniker/cluster"`))
+	assertRejects(t, r, "transport may not import", exampleFile("transport/a.go", `import "moniker/fsm"`))
+	assertRejects(t, r, "sshfront/chat may not import", exampleFile("sshfront/chat/host/a.go", `import "moniker/sshfront/slash"`))
+	assertRejects(t, r, "sshfront/slash may not import", exampleFile("sshfront/slash/a.go", `import "moniker/sshfront"`))
+	assertRejects(t, r, "backup may not import", exampleFile("cmd/moniker/backup/nodebackup/a.go", `import "moniker/cmd/moniker/admin"`))
+	assertAllows(t, r, exampleFile("cmd/moniker/client/irc/a_test.go", `import "moniker/cmd/moniker/app"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/support/ports"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/sim"`))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a.go", `import "moniker/test/support/fakecluster"`))
-	assertRejects(t, r, "cmd may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/cmdtest"`))
+	assertRejects(t, r, "cmd/moniker may not import", exampleFile("cmd/moniker/a.go", `import "moniker/test/support/cmdtest"`))
 	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/cmd/moniker/client/bridge"`))
 	assertRejects(t, r, "may import the rig", exampleFile("test/support/rig/a.go", `import "moniker/fsm"`))
 	assertRejects(t, r, "may import raft", exampleFile("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
 
-func TestChatLogicDoesNotDependOnSlashCommands(t *testing.T) {
+func TestExecCommandsDoNotBuildSlashCommands(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
-			if f.test {
-				continue
-			}
-			if isUnderDir(f.pkg, "sshfront/chat/host", "sshfront/chat", "sshfront/chat/texts") && slices.Contains(f.imports(), "moniker/sshfront/slash") {
-				report("%s imports slash", f.path)
-			}
-			if isUnderDir(f.pkg, "sshfront/exec") && strings.Contains(f.text, "slash.Parse") {
+			if !f.test && isUnderDir(f.pkg, "sshfront/exec") && strings.Contains(f.text, "slash.Parse") {
 				report("%s builds a slash command: call package chat", f.path)
 			}
 		}
 	}
 	enforceRule(t, r)
-	assertRejects(t, r, "imports slash", exampleFile("sshfront/chat/host/a.go", `import "moniker/sshfront/slash"`))
 	assertRejects(t, r, "builds a slash command", exampleFile("sshfront/exec/a.go", `var _ = slash.Parse("/who")`))
 }
 
 func TestFrontEndSubpackagesDoNotImportSSH(t *testing.T) {
 	r := func(files []sourceFile, report reporter) {
 		for _, f := range files {
-			if !isUnderDir(f.pkg, "sshfront/terminal/line", "sshfront/text/render", "sshfront/slash", "sshfront/text/nick", "sshfront/text/markup", "sshfront/text/safe") {
+			if !isUnderDir(f.pkg, "sshfront/terminal/line", "sshfront/text/render", "sshfront/text/match", "sshfront/slash", "sshfront/text/nick", "sshfront/text/markup", "sshfront/text/safe") {
 				continue
 			}
 			for _, imp := range f.imports() {
