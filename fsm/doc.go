@@ -48,7 +48,7 @@
 // ownerlog, audit, draft, bot, refused (blocked nicknames), origin (login addresses), learned (host keys that clients
 // have learned) and forgotten (erased users). They share the packages id (identifiers and times), wire (the binary
 // encoding), turn (the events and changes of an entry), table (rows and snapshots), archival (changes for the
-// archive), boundedlog and scan. The packages learned, forgotten and scan are in internal.
+// archive), boundedlog and scan.
 //
 // # Changing the state machine
 //
@@ -62,7 +62,7 @@
 // The data of every release must open whole, so this package keeps its conditions on all levels, and the commands
 // that are only replayed. raiseLevel has every conversion between levels. Other packages serve users only from Oldest
 // on, and have no condition on a level up to Oldest unless they read stored files. Go names are not frozen, but the
-// golden files are.
+// golden files are, so a renamed command keeps its label there (goldenLabel in frozen_test.go).
 //
 // The levels of all releases are frozen. A change belongs to the level after frozenLevel (frozen_test.go), and takes
 // these steps:

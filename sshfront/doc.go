@@ -1,6 +1,19 @@
 // Package sshfront is the SSH front end: it authenticates users by their keys and runs their
 // sessions and commands.
 //
+// # Directories
+//
+// This package is the SSH server. Below it, each directory imports only those before it:
+//
+//	text/       parses, cleans, translates and formats text, and knows no users or rooms
+//	limit/      protects a node from its clients
+//	reconnect/  finds a node for a client
+//	chat/       the rules of the chat, which all interfaces share
+//	slash/      the slash commands
+//	exec/       the interface `ssh HOST COMMAND`
+//	bot/        the interface for bots, and their Go client
+//	terminal/   the interface for a person at a terminal, and for a pipe
+//
 // # The way of a line
 //
 // The packages follow in the order in which a line meets them. Start reading at terminal/session, chat and
@@ -71,9 +84,7 @@
 //
 // # Packages for other programs
 //
-// Write a bot in Go with [moniker/sshfront/bot/client], starting from bot/examples. [moniker/sshfront/chat/record] defines
-// the JSON that scripts and bots receive. All packages except bot/client are parts of the moniker program, and
-// their exported names may change in any release.
+// Only [moniker/sshfront/bot/client] is for other modules. Write a bot with it, starting from bot/examples.
 //
 // # Guarantees
 //

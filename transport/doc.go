@@ -31,6 +31,9 @@
 // The package does not deal with chat, Raft, membership decisions or files, and does not interpret the data that it
 // carries. The Network is pluggable. Production uses TCP, and simulations use package memnet.
 //
+// The other packages in this directory serve any connection of the program. Package accept retries a listener, package
+// dnscache remembers addresses while DNS is down, and package switchboard cuts the links of a demo.
+//
 // # Versions of a protocol
 //
 // During an upgrade, nodes of two consecutive releases run in the same cluster. Most changes need no new version:

@@ -1,5 +1,3 @@
-// Moniker is a chat server over SSH in which every nickname has exactly one owner, on all nodes and after every
-// crash.
 package main
 
 import (

@@ -31,12 +31,13 @@
 // A command that takes text of the user's choice must have FreeText. Its line is then held after a failed switch, and
 // Line.Run refuses it if the room was opened meanwhile. Set Private or ofUser only if the text goes to no room.
 //
-// To change the state, call a method of chat.Actor and pass its results to c.toOutcome, as /away does. Then:
+// To change the state, call a method of the chat.Actor in the Call, and pass its results to c.toOutcome, as /away does.
+// Then:
 //
 //  1. Run .ci/run update, and review the changes in testdata/story.golden and docs/commands.md.
 //  2. Translate Help, Usage and the answers as package lang describes, and update again.
-//  3. Test the command with newTestCluster. A test that needs SSH belongs in package session, because here it would
-//     make go test compile the whole front end again. TestComplete may need to list the name.
+//  3. Test the command with newTestCluster. A test that needs SSH belongs in sshfront/terminal/session/overssh, because
+//     here it would make go test compile the whole front end again. TestComplete may need to list the name.
 //  4. Add a step to chatSteps in test/e2e/commands_test.go, and a call to recordChatCalls in
 //     test/compat/calls_test.go. Only long runs check these two.
 //

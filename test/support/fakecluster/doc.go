@@ -3,5 +3,5 @@
 // behind.
 //
 // The package imports neither sshfront nor session, so that their internal tests can use it. Its log comes from
-// package test/support/memlog, which the chat and admin tests use directly.
+// package test/support/memlog, which the tests of chat, slash and admin use directly.
 package fakecluster
