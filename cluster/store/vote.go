@@ -51,10 +51,16 @@ func abstain(stable raft.StableStore) error {
 	return stable.SetUint64([]byte(voteTermKey), term)
 }
 
+// IsMissingKey reports whether a stable store has returned err because it lacks the key. It compares texts, because
+// raft's in-memory store has no sentinel error for that.
+func IsMissingKey(err error) bool {
+	return err != nil && err.Error() == raftboltdb.ErrKeyNotFound.Error()
+}
+
 // readNumber returns a number from the stable store, or zero if the key is missing.
 func readNumber(stable raft.StableStore, key string) (uint64, error) {
 	n, err := stable.GetUint64([]byte(key))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
+	if err != nil && !IsMissingKey(err) {
 		return 0, err
 	}
 	return n, nil

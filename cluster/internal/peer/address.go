@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/store"
@@ -229,7 +228,7 @@ func (b *addressBook) save(key string, addresses map[id.Node]string) error {
 // A missing key is treated as an empty list.
 func ReadPerNodeValues(stable raft.StableStore, key string, decodeValue func(id.Node, *wire.Decoder)) error {
 	b, err := stable.Get([]byte(key))
-	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // compared by text, because raft's in-memory store has no sentinel error for a missing key
+	if err != nil && !store.IsMissingKey(err) {
 		return fmt.Errorf("read the store: %w", err)
 	}
 	d := wire.NewDecoder(b)

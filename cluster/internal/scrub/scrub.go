@@ -19,8 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/replica"
@@ -108,7 +106,7 @@ func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scr
 	}
 	for i := range s.targets {
 		b, err := disk.Stable.Get([]byte(s.targets[i].key))
-		if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel error for a missing key
+		if err != nil && !store.IsMissingKey(err) {
 			return nil, fmt.Errorf("read the store: %w", err)
 		}
 		p, d := new(progress), wire.NewDecoder(b)
