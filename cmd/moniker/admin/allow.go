@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
@@ -51,7 +52,7 @@ func (c *call) allowCommand() *cobra.Command {
 // passed to the command, and s is the state before the changes.
 func allowlistChangeWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
-	hasTeam := len(s.Lease().Team()) > 0
+	hasTeam := team.Exists(s)
 	for _, ch := range changes {
 		who, _ := s.Keys().Who(ch.Key)
 		if seen[who] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/audit"
@@ -127,7 +128,7 @@ func findLeftOut(s *fsm.State, l keyList, keys []pubkey.Key, changes []changeJSO
 func (c *call) planAllowSync(ctx context.Context, l keyList, keys []pubkey.Key) (plan allowSyncPlan, err error) {
 	var refused error
 	err = c.readState(ctx, func(s *fsm.State) {
-		plan.hasTeam = len(s.Lease().Team()) > 0
+		plan.hasTeam = team.Exists(s)
 		plan.allowSyncJSON, plan.warnings = diffAllowlist(s, l, usableKeys(keys))
 		plan.leftOut = findLeftOut(s, l, keys, plan.Changes)
 		refused = l.checkLimit(s, plan.Changes)

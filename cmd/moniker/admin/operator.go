@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/admin/team"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -84,7 +85,7 @@ func (c *call) parseOperatorOperand(cmd *cobra.Command, args []string) ([]pubkey
 // key that the allowlist was blocking, such as a lost key, can log in again. It also warns if a team sync will remove the
 // operator.
 func operatorWarnings(s *fsm.State, givenKeys map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
-	hasTeam := len(s.Lease().Team()) > 0
+	hasTeam := team.Exists(s)
 	for _, ch := range changes {
 		if ch.shared || ch.Change == changeRemoved {
 			continue

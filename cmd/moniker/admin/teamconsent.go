@@ -67,7 +67,7 @@ func (c *call) refuseLockout(ctx context.Context, users []*team.User, caller tea
 	advice := confirmHint(plan.Doubts)
 	if confirmed.Lockout.NeedsConsent() {
 		advice = "To list the keys that log in now: moniker admin allow list"
-		if fsm.Query(c.node.View, func(s *fsm.State) bool { return len(s.Lease().Team()) > 0 }) {
+		if fsm.Query(c.node.View, team.Exists) {
 			advice = "To add a line to the present team, begin with: moniker admin team list --file"
 		}
 		advice += "\nIf this file is right, agree to all of this: add --yes"

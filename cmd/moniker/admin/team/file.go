@@ -59,6 +59,9 @@ func Format(s *fsm.State) string {
 	return file.String()
 }
 
+// Exists reports whether the cluster has a team.
+func Exists(s *fsm.State) bool { return len(s.Lease().Team()) > 0 }
+
 // Outsiders returns the users who are listed or are operators, but are not members. A sync removes them.
 func Outsiders(s *fsm.State) (names []string) {
 	users := listedUsers(s)
