@@ -117,7 +117,7 @@ func (q *Query) Misses(e Erasure) (Watermark, bool) {
 // watermark that the erasures create. Users can create any number of places, so two rules bound the result. A query
 // that sets Everywhere gets only the cluster-wide watermark. The watermark of a guest's ended conversation is
 // reported only if q.Spans lists that conversation.
-func (q *Query) Watermarks(erasures []Erasure) (floors []Watermark) {
+func (q *Query) Watermarks(erasures []Erasure) (watermarks []Watermark) {
 	highest := map[string]id.Event{}
 	for _, e := range erasures {
 		named := func(s Span) bool { return s.Place == e.Place }
@@ -129,25 +129,25 @@ func (q *Query) Watermarks(erasures []Erasure) (floors []Watermark) {
 		}
 	}
 	for _, place := range slices.Sorted(maps.Keys(highest)) {
-		floors = append(floors, Watermark{Place: place, Through: highest[place]})
+		watermarks = append(watermarks, Watermark{Place: place, Through: highest[place]})
 	}
-	return floors
+	return watermarks
 }
 
 // Losses returns a Watermark for each range of lost entries that overlaps the query's event range.
-func (q *Query) Losses(lost Ranges) (floors []Watermark) {
+func (q *Query) Losses(lost Ranges) (watermarks []Watermark) {
 	for _, r := range lost {
 		f, misses := q.Misses(Erasure{Through: End(r.Through)})
 		f.After = End(r.After)
 		if misses && (q.Before.IsZero() || q.Before.Previous().After(f.After)) {
-			floors = append(floors, f)
+			watermarks = append(watermarks, f)
 		}
 	}
-	if len(floors) > maxCoarseRanges { // merge the newest ranges into one
-		floors[maxCoarseRanges-1].Through = floors[len(floors)-1].Through
-		floors = floors[:maxCoarseRanges]
+	if len(watermarks) > maxCoarseRanges { // merge the newest ranges into one
+		watermarks[maxCoarseRanges-1].Through = watermarks[len(watermarks)-1].Through
+		watermarks = watermarks[:maxCoarseRanges]
 	}
-	return floors
+	return watermarks
 }
 
 // Continued returns the query for the page after p.

@@ -120,9 +120,9 @@ func (t *Table) AddByUser(tn *turn.Turn, a Entry) {
 
 // End records the result of an admin action. It returns false if the audit entry already has a result or is not in
 // the log.
-func (t *Table) End(tn *turn.Turn, act id.Event, r Result) bool {
-	found := t.log.From(operatorKey, act)
-	if len(found) == 0 || found[0].ID != act || found[0].Ended {
+func (t *Table) End(tn *turn.Turn, entry id.Event, r Result) bool {
+	found := t.log.From(operatorKey, entry)
+	if len(found) == 0 || found[0].ID != entry || found[0].Ended {
 		return false
 	}
 	a := *found[0]

@@ -40,7 +40,7 @@ func forEachRow(ctx context.Context, a Archive, span archival.Span, before id.Ev
 // lowWatermarksByAge returns the low watermarks below which messages have outlived their room's retention period. If
 // age is not zero, it also applies age as the cluster-wide retention period. The caller sets every field of the
 // elements of rooms except Through, which this function computes.
-func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Watermark) (floors []fsm.Watermark, err error) {
+func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms []fsm.Watermark) (watermarks []fsm.Watermark, err error) {
 	if age > 0 {
 		rooms = append(rooms, fsm.Watermark{})
 	}
@@ -56,8 +56,8 @@ func lowWatermarksByAge(ctx context.Context, a Archive, now id.Wall, age id.Dura
 		}
 		f.Through = scanner.lowWatermark()
 		if !f.Through.IsZero() {
-			floors = append(floors, f)
+			watermarks = append(watermarks, f)
 		}
 	}
-	return floors, nil
+	return watermarks, nil
 }

@@ -105,8 +105,8 @@ func (x *Expirer) runPass(ctx context.Context) error {
 	})
 	if rules.Age > 0 || len(rooms) > 0 {
 		if now, known := x.pollClocks(ctx, steady); known {
-			floors, err := lowWatermarksByAge(ctx, x.archive, now, rules.Age, rooms)
-			if err = errors.Join(err, x.proposeLowWatermarks(ctx, rules, floors)); err != nil {
+			watermarks, err := lowWatermarksByAge(ctx, x.archive, now, rules.Age, rooms)
+			if err = errors.Join(err, x.proposeLowWatermarks(ctx, rules, watermarks)); err != nil {
 				return err
 			}
 		}
@@ -170,8 +170,8 @@ func (x *Expirer) logClockJump(ahead id.Wall) {
 func (x *Expirer) wallClock() id.Wall { return base.WallTime(x.env.Clock) }
 
 // proposeLowWatermarks proposes the given watermarks repeatedly until this node's state has no messages below them.
-func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, floors []fsm.Watermark) error {
-	for chunk := range slices.Chunk(floors, fsm.MaxWatermarks) {
+func (x *Expirer) proposeLowWatermarks(ctx context.Context, rules fsm.Retention, watermarks []fsm.Watermark) error {
+	for chunk := range slices.Chunk(watermarks, fsm.MaxWatermarks) {
 		for len(chunk) > 0 {
 			proposeCtx, cancel := x.timing.WithTimeout(ctx, proposeTimeout)
 			answer, err := x.hooks.Propose(proposeCtx, fsm.Expire{Under: rules, Watermarks: slices.Clone(chunk)})

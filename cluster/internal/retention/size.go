@@ -158,11 +158,11 @@ func countEvictedMessages(evictions []eviction) (n int64) {
 	return n
 }
 
-func evictionWatermarks(evictions []eviction) (floors []fsm.Watermark) {
+func evictionWatermarks(evictions []eviction) (watermarks []fsm.Watermark) {
 	for _, c := range evictions {
-		floors = append(floors, fsm.Watermark{Place: c.usage.Place, Through: c.through})
+		watermarks = append(watermarks, fsm.Watermark{Place: c.usage.Place, Through: c.through})
 	}
-	return floors
+	return watermarks
 }
 
 // usageAfterPurge returns the usage per place once all erased rows have been purged. It returns archival.ErrPurging

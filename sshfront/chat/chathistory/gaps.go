@@ -22,11 +22,11 @@ type gapFilter struct {
 
 // newGaps returns the gaps that a cursor has reached for the first time, newest first. It omits gaps outside the
 // query's time range. The remaining parameter is the part of the query that an unfinished cursor has yet to scan.
-func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Watermark) (gaps []Gap) {
+func (f *gapFilter) newGaps(remaining Query, done bool, watermarks []archival.Watermark) (gaps []Gap) {
 	if f == nil {
 		return nil
 	}
-	for _, g := range floors {
+	for _, g := range watermarks {
 		ahead := remaining.Before.After(g.Through)
 		if remaining.Forward {
 			ahead = !remaining.After.After(g.After)
@@ -38,7 +38,7 @@ func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Waterm
 			f.seen = map[Gap]bool{}
 		}
 		f.seen[g] = true
-		if !isCoveredByExpiry(g, remaining, floors) {
+		if !isCoveredByExpiry(g, remaining, watermarks) {
 			gaps = append(gaps, g)
 		}
 	}
@@ -56,14 +56,14 @@ func (f *gapFilter) newGaps(remaining Query, done bool, floors []archival.Waterm
 	return gaps
 }
 
-// isCoveredByExpiry reports whether the messages that q would select from gap g have expired anyway, because floors
+// isCoveredByExpiry reports whether the messages that q would select from gap g have expired anyway, because watermarks
 // contains a later low watermark that applies to them.
-func isCoveredByExpiry(g Gap, q Query, floors []archival.Watermark) bool {
+func isCoveredByExpiry(g Gap, q Query, watermarks []archival.Watermark) bool {
 	onePlace := len(q.Places) == 1 && !q.Conversations && !q.Everywhere
 	if !onePlace && !g.Lost() {
 		return false
 	}
-	return slices.ContainsFunc(floors, func(other Gap) bool {
+	return slices.ContainsFunc(watermarks, func(other Gap) bool {
 		higher := cmp.Or(other.Through.Compare(g.Through), cmp.Compare(other.Place, g.Place)) > 0
 		return higher && !other.Lost() && (onePlace || other.Place == "")
 	})

@@ -164,17 +164,17 @@ func (r Reader) filterReadable(p page) page {
 		})
 	}
 	p.Rows = rows
-	var floors []archival.Watermark
+	var watermarks []archival.Watermark
 	for some := range slices.Chunk(p.Watermarks, itemsPerLock) {
 		r.View(func(st *fsm.State) {
 			for _, f := range some {
 				if !r.isOrphanedConversation(st, f.Place) {
-					floors = append(floors, f)
+					watermarks = append(watermarks, f)
 				}
 			}
 		})
 	}
-	p.Watermarks = floors
+	p.Watermarks = watermarks
 	return p
 }
 

@@ -124,8 +124,8 @@ func (v *memoryView) addLog(l archival.Log) {
 func (v *memoryView) markIncomplete(st *fsm.State, after id.Event) {
 	v.completeFrom = maxEvent()
 	if oldest, full := st.HistoryBegins(); full && oldest.ID.After(after.Next()) {
-		if floor := (archival.Watermark{Through: oldest.ID.Previous()}); !slices.Contains(v.watermarks, floor) {
-			v.watermarks = append(v.watermarks, floor)
+		if watermark := (archival.Watermark{Through: oldest.ID.Previous()}); !slices.Contains(v.watermarks, watermark) {
+			v.watermarks = append(v.watermarks, watermark)
 		}
 	}
 }

@@ -28,16 +28,16 @@ func (a *Attachment) Apply(idempotencyKey string, change chat.Change, done func(
 		a.Propose(idempotencyKey, change.Command, done)
 		return
 	}
-	act := fsm.BeginAuditEntry{Who: a.client.who}
+	entry := fsm.BeginAuditEntry{Who: a.client.who}
 	if from, ok := gate.AddressOf(a.client.addr); ok {
-		act.Address = from.String()
+		entry.Address = from.String()
 	}
-	a.auditor.start(func(ctx context.Context) { done(a.applyAudited(ctx, change, act)) })
+	a.auditor.start(func(ctx context.Context) { done(a.applyAudited(ctx, change, entry)) })
 }
 
-func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act fsm.BeginAuditEntry) (fsm.Answer, error) {
+func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, entry fsm.BeginAuditEntry) (fsm.Answer, error) {
 	h := a.client.host
-	recorded, err := h.beginAuditEntry(ctx, act, change.Audit())
+	recorded, err := h.beginAuditEntry(ctx, entry, change.Audit())
 	if err != nil {
 		return fsm.Answer{}, errors.Join(ErrUnsent, DeclineReason(err))
 	}
@@ -49,7 +49,7 @@ func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act f
 	if answer.Code != fsm.OK {
 		result = audit.Result{Exit: 1, Error: answer.Code.String()}
 	} else if recorded.IsZero() {
-		recorded, _ = h.beginAuditEntry(ctx, act, change.Audit()) // if this fails, only the node's log records the action
+		recorded, _ = h.beginAuditEntry(ctx, entry, change.Audit()) // if this fails, only the node's log records the action
 	}
 	if !recorded.IsZero() {
 		ctx, cancel := context.WithTimeout(ctx, maxResultWait)
@@ -61,13 +61,13 @@ func (a *Attachment) applyAudited(ctx context.Context, change chat.Change, act f
 
 // beginAuditEntry logs an operator's command and adds it to the audit log. It returns a zero event if the command is
 // empty.
-func (h *Host) beginAuditEntry(ctx context.Context, act fsm.BeginAuditEntry, command string) (id.Event, error) {
+func (h *Host) beginAuditEntry(ctx context.Context, entry fsm.BeginAuditEntry, command string) (id.Event, error) {
 	if command == "" {
 		return id.Event{}, nil
 	}
-	h.Logger.Info("command of an operator", "key", act.Who, "from", act.Address, "command", command)
-	act.Command = command
-	answer, err := h.Cluster.Propose(ctx, act)
+	h.Logger.Info("command of an operator", "key", entry.Who, "from", entry.Address, "command", command)
+	entry.Command = command
+	answer, err := h.Cluster.Propose(ctx, entry)
 	if err == nil && answer.Code != fsm.OK {
 		err = ErrUnsent
 	}

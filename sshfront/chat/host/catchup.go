@@ -46,8 +46,8 @@ func (c *Client) MustReconnect() bool {
 // snapshot, which lacks newer keys and may contain text that has since been erased. A node that has lost its majority
 // still shows its users what it knew, but cannot know that a key is still not admitted.
 func (c *Client) isStateTooOld() bool {
-	standing := c.host.Health().State
-	return standing == Starting || (standing != Serving && !c.isAdmitted())
+	state := c.host.Health().State
+	return state == Starting || (state != Serving && !c.isAdmitted())
 }
 
 func (c *Client) isAdmitted() bool { return c.loginDeniedText(c.currentAdmission()) == "" }

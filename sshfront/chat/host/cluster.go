@@ -36,10 +36,10 @@ type Cluster interface {
 	Feed() Feed
 }
 
-// HealthState is the health level of a node, which says how well it can serve its users.
+// HealthState says how well a node can serve its users.
 type HealthState byte
 
-// These are the health levels, from best to worst.
+// These are the health states, from best to worst.
 const (
 	Serving  HealthState = iota + 1 // commands are proposed normally
 	Waiting                         // there is no majority, and commands wait on this node
@@ -51,9 +51,9 @@ const (
 // Health describes the current health of a node.
 type Health struct {
 	State   HealthState
-	For     time.Duration // time since the health level last changed
+	For     time.Duration // time since the health state last changed
 	Away    time.Duration // time since the node stopped serving
-	Removed bool          // an operator removed the node from the cluster; the health level is then Lost
+	Removed bool          // an operator removed the node from the cluster; the health state is then Lost
 	Leader  string        // the name of the leader, or ""
 
 	DiskStalled bool // the node does not serve because it waits for its disk

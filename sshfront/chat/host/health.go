@@ -14,7 +14,7 @@ import (
 // sooner.
 const outageNoticeDelay = 1500 * time.Millisecond
 
-// outageLevel returns the health level to report to users, or zero if there is nothing to report.
+// outageLevel returns the health state to report to users, or zero if there is nothing to report.
 func (h Health) outageLevel() HealthState {
 	if h.State == ReadOnly || h.State == Lost || (h.State == Waiting && h.For >= outageNoticeDelay) {
 		return h.State

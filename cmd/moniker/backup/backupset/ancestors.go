@@ -43,9 +43,9 @@ type Ancestors []string
 // MergeAuditLog returns a copy of the list, extended by the ancestors recorded in the audit log of s.
 func (a Ancestors) MergeAuditLog(s *fsm.State) Ancestors {
 	all := slices.Clone(a)
-	for _, act := range s.AuditLog().Entries() {
-		if auditTextPattern.MatchString(act.Command) && !slices.Contains(all, act.Command) {
-			all = append(all, act.Command)
+	for _, entry := range s.AuditLog().Entries() {
+		if auditTextPattern.MatchString(entry.Command) && !slices.Contains(all, entry.Command) {
+			all = append(all, entry.Command)
 		}
 	}
 	return all

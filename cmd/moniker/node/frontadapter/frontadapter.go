@@ -17,11 +17,11 @@ import (
 // Health returns the health of a node, for host.Config.
 func Health(n *cluster.Node) host.Health {
 	h := n.Health()
-	standings := [...]host.HealthState{
+	states := [...]host.HealthState{
 		cluster.Starting: host.Starting, cluster.Serving: host.Serving, cluster.Waiting: host.Waiting,
 		cluster.ReadOnly: host.ReadOnly, cluster.Lost: host.Lost,
 	}
-	return host.Health{State: standings[h.State], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
+	return host.Health{State: states[h.State], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
 }
 
 // Cluster returns a node as a host.Cluster.
