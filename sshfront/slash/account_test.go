@@ -55,7 +55,7 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	wantReply("alice", "/release alice", "You are using alice. To leave and give it up, type /release.")
 	wantReply("alice", "/release bob", "bob belongs to another user.")
 	wantReply("alice", "/release zed", "No user has the nickname zed.")
-	w.quit("alice")
+	w.releaseNick("alice")
 	wantState(lease.Reserved)
 	wantReply("bob", "/whois alice", "alice   not connected, went offline at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
 		"\n  name    registered, kept for 90 d more unless its owner returns")

@@ -119,7 +119,7 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 	}
 	w.wantAnswer("bob", "/delete alice", "Only moderators can do that. #ops is moderated by alice.")
 	w.mustRunAndApply("alice", "/delete bob 2")
-	w.quit("bob")
+	w.releaseNick("bob")
 	w.mustRunAndApply("alice", "/delete bob")
 	w.wantAnswer("alice", "/delete 2 bob", "Only 1 message of bob in #ops can be found.")
 	w.wantAnswer("alice", "/delete bob 2", "Only 1 message of bob in #ops can be found.")

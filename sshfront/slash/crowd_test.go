@@ -85,9 +85,9 @@ func TestFormerNickLookupDoesNotScanLargeRoom(t *testing.T) {
 	w.connect("lena", 1)
 	w.join("lena", "#other")
 	w.mustRunAndApply("lena", "/part #lobby")
-	w.quit("lena")
+	w.releaseNick("lena")
 	had := w.connect("paul", 1)
-	w.quit("paul")
+	w.releaseNick("paul")
 	c, views := w.newCall("alice"), 0
 	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {

@@ -54,7 +54,7 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("%q", got)
 	}
-	w.quit("mallory")
+	w.releaseNick("mallory")
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("gone: %q", got)
 	}
@@ -111,7 +111,7 @@ func TestUnignoreResolvesNickToCurrentOwner(t *testing.T) {
 	former := identityOf("zoe") // this identity sorts first
 	w.connect("zoe", 1)
 	w.mustRunAndApply("alice", "/ignore zoe")
-	w.quit("zoe")
+	w.releaseNick("zoe")
 	delete(w.users, "zoe")
 	w.connectWithIdentity("zoe", "SHA256:zzother", 1)
 	w.mustRunAndApply("alice", "/ignore zoe")

@@ -133,7 +133,7 @@ func TestReplyPrefersNickThatSenderUsed(t *testing.T) {
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "bob" {
 		t.Errorf("%+v", got)
 	}
-	w.quit("bob")
+	w.releaseNick("bob")
 	w.disconnect("bo")
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "boris" { // the only nickname still in use
 		t.Errorf("%+v", got)
@@ -160,7 +160,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	}
 	w.connect("zoe", 1)
 	w.sendDirectMessage("zoe", "alice", "two")
-	w.quit("zoe")
+	w.releaseNick("zoe")
 	want := "zoe went offline at 2026-01-06 10:30 UTC and no longer has a nickname."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
 		t.Errorf("%+v", got)
@@ -223,7 +223,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 		t.Errorf("%+v", out)
 	}
 	late := w.proposedPostForText("alice", "hello") // applied after bob has quit
-	w.quit("bob")
+	w.releaseNick("bob")
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchNick {
 		t.Errorf("answered %d", a.Code)
 	}

@@ -93,7 +93,7 @@ func TestLobbyRefusesKicksBansAndBeingMadePrivate(t *testing.T) {
 func TestModerationCommandsFindUserByFormerNick(t *testing.T) {
 	w := newOpsRoom(t)
 	w.mustRunAndApply("alice", "/ban bob 1h")
-	w.quit("bob")
+	w.releaseNick("bob")
 	delete(w.users, "bob")
 	w.connectWithIdentity("bob", identityOf("mallory"), 1) // mallory has claimed the nickname
 	w.mustRunAndApply("alice", "/unban bob")
@@ -186,7 +186,7 @@ func newRoomWithReclaimedNick(t *testing.T) (w *testCluster, former, lena id.Ide
 	w.connect("lena", 1)
 	w.join("lena", "#crew")
 	w.mustRunAndApply("alice", "/private")
-	w.quit("lena")
+	w.releaseNick("lena")
 	delete(w.users, "lena")
 	w.connectWithIdentity("lena", lena, 1)
 	return w, former, lena

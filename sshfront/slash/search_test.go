@@ -156,7 +156,7 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 	w.post("alice", "#dev", "my disk")
 	w.sendDirectMessage("bob", "alice", "your disk")
 	w.rename("bob", "robert")
-	w.quit("carol")
+	w.releaseNick("carol")
 	for typed, want := range map[string]string{
 		`disk from:robert`:                 "the disk is full", // matches the nickname's current owner
 		`disk from:bob`:                    "the disk is full", // matches the nickname shown on the message

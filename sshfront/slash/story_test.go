@@ -41,7 +41,7 @@ func (s *transcript) enterLine(name, line string) {
 	case out.Answer != "":
 		s.print(out.Answer)
 	case out.Quit:
-		s.quit(name)
+		s.releaseNick(name)
 		s.printRemark("bob logs out")
 	case out.ClaimNick != nil:
 		p.nick = *out.ClaimNick
@@ -149,7 +149,7 @@ func TestStory(t *testing.T) {
 func (s *transcript) logIn() {
 	for s.State.Lease().Last() < 70 {
 		s.connect("bob", 2)
-		s.quit("bob")
+		s.releaseNick("bob")
 	}
 	s.setClock("10:31:00")
 	s.connect("alice", 1)

@@ -164,8 +164,8 @@ func (w *testCluster) disconnect(name string) {
 	w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Detach{Session: s} })
 }
 
-// quit ends a user's newest session and releases the nickname.
-func (w *testCluster) quit(name string) {
+// releaseNick ends a user's newest session and releases the nickname.
+func (w *testCluster) releaseNick(name string) {
 	w.mustApplyAsUser(name, func(s id.Session, _ id.Token) fsm.Command { return fsm.Release{Session: s} })
 }
 
