@@ -247,7 +247,7 @@ func TestEndingExecSessionPreservesLastSeenAndNotices(t *testing.T) {
 			before, _ := st.s.Users().Get(bob)
 			st.advanceTime(id.Second)
 			end(st, script)
-			if after, _ := st.s.Users().Get(bob); after.Wall != before.Wall || len(st.s.RemovalNotices(bob)) != 1 {
+			if after, _ := st.s.Users().Get(bob); after.LastSeenWall != before.LastSeenWall || len(st.s.RemovalNotices(bob)) != 1 {
 				t.Errorf("bob was %+v, and is %+v", before, after)
 			}
 		})

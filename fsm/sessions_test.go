@@ -170,7 +170,7 @@ func TestExecSessionDoesNotCountAsInteractiveLogin(t *testing.T) {
 		t.Errorf("its end is told as %+v", e)
 	}
 	after, _ := st.s.Users().Get(alice)
-	if after.Wall != before.Wall || after.Seen <= before.Seen {
+	if after.LastSeenWall != before.LastSeenWall || after.LastSeen <= before.LastSeen {
 		t.Errorf("alice was %+v and is %+v", before, after)
 	}
 }

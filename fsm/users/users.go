@@ -58,8 +58,8 @@ type RemovalNotice struct {
 type User struct {
 	ID             id.Identity
 	Nick           string // the most recent nickname, in display form
-	Seen           id.Time
-	Wall           id.Wall         // the wall-clock time at which the user was last seen, for display
+	LastSeen       id.Time
+	LastSeenWall   id.Wall         // the wall-clock time at which the user was last seen, for display
 	KeyedPosts     []KeyedPost     // recent idempotency keys, oldest first; the slice is copy-on-write
 	RemovalNotices []RemovalNotice // notices for the next login, oldest first; the slice is copy-on-write
 }
@@ -82,8 +82,8 @@ func (p User) cost() int {
 func (p *User) Serialize(x *wire.Coder) {
 	wire.String(x, &p.ID, maxName)
 	wire.String(x, &p.Nick, maxName)
-	wire.Int(x, &p.Seen)
-	wire.Int(x, &p.Wall)
+	wire.Int(x, &p.LastSeen)
+	wire.Int(x, &p.LastSeenWall)
 	wire.List(x, &p.KeyedPosts, MaxKeyedPosts, func(x *wire.Coder, l *KeyedPost) {
 		wire.String(x, &l.ID, MaxIdempotencyKey)
 		l.At.Serialize(x)
@@ -137,8 +137,8 @@ func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
 	p.Nick = nick
-	p.Seen = tn.Now
-	p.Wall = tn.Wall
+	p.LastSeen = tn.Now
+	p.LastSeenWall = tn.Wall
 	t.put(tn, p)
 }
 
@@ -150,18 +150,18 @@ func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 		t.See(tn, who, nick)
 		return
 	}
-	p.Seen = tn.Now
+	p.LastSeen = tn.Now
 	t.put(tn, p)
 }
 
 // Left records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
 func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
-	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.RemovalNotices) == 0) {
+	if !ok || (p.LastSeen == tn.Now && p.LastSeenWall == tn.Wall && len(p.RemovalNotices) == 0) {
 		return
 	}
-	p.Seen = tn.Now
-	p.Wall = tn.Wall
+	p.LastSeen = tn.Now
+	p.LastSeenWall = tn.Wall
 	p.RemovalNotices = nil
 	t.put(tn, p)
 }
@@ -238,7 +238,7 @@ func (t *Table) updateEvictionQueue(p User) {
 	if t.hasName(p.ID) {
 		t.evictable.Delete(p.ID)
 	} else {
-		t.evictable.Set(p.ID, p.Seen)
+		t.evictable.Set(p.ID, p.LastSeen)
 	}
 }
 

@@ -85,7 +85,7 @@ func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 				rt.Fatal(err)
 			}
 			gone := slices.DeleteFunc(tab.rows.Sorted(), func(p User) bool { return named[p.ID] })
-			slices.SortStableFunc(gone, func(a, b User) int { return cmp.Compare(a.Seen, b.Seen) })
+			slices.SortStableFunc(gone, func(a, b User) int { return cmp.Compare(a.LastSeen, b.LastSeen) })
 			if got, ok := tab.LongestGone(); ok != (len(gone) > 0) || ok && got != gone[0].ID {
 				rt.Fatalf("gone longest is %s, %v, want the first of %v", got, ok, gone)
 			}

@@ -50,7 +50,7 @@ func (a Actor) DescribeDepartedUser(st *fsm.State, former User) *lang.Phrase {
 	}
 	n, _ := nick.Parse(p.Nick)
 	log := st.OwnerLog().OfNick(n.Key)
-	switch left := a.FormatDayAndTime(p.Wall); {
+	switch left := a.FormatDayAndTime(p.LastSeenWall); {
 	case st.Lease().Nick(n.Key).State != lease.Free:
 		return lang.New("%s went offline at %s, and another user has the nickname %s now.", former.Nick, left, p.Nick)
 	case len(log) == 0 || log[len(log)-1].Cause != turn.GraceOver:

@@ -173,7 +173,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 	}
 	if len(st.Lease().Owned(r.ID)) == 0 {
 		n, _ := nick.Parse(r.Nick)
-		if st.Lease().Nick(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longAbsence) {
+		if st.Lease().Nick(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.LastSeen) > longAbsence) {
 			return "", nil
 		}
 	}
@@ -184,7 +184,7 @@ func (a Actor) absenceNote(st *fsm.State, place string, r mentionCandidate) (not
 		return a.noAccessText(r.Nick), since(func(history.Message) bool { return true })
 	}
 	if !lookup.Connected(st, r.ID) {
-		return a.Lang.Text("%s disconnected at %s and is offline.", r.Nick, a.FormatDayAndTime(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+		return a.Lang.Text("%s disconnected at %s and is offline.", r.Nick, a.FormatDayAndTime(p.LastSeenWall)), since(func(m history.Message) bool { return m.Wall > p.LastSeenWall })
 	}
 	if away, is := a.VisibleAbsence(st, r.ID); is {
 		if st.Profiles().OfUser(a.Who).Ignoring(r.ID) {

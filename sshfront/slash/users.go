@@ -276,7 +276,7 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.holdPeriods = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
 	if log := st.OwnerLog().OfNick(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Cause != turn.ByOperator {
 		p, _ := st.Users().Get(n.Owner) // the last-seen time is not used if an operator reserved the nickname, because reserving also sets that time
-		n.leftAt = p.Wall
+		n.leftAt = p.LastSeenWall
 	}
 	n.keyCount = len(st.Keys().OfUser(n.Owner))
 	n.bot, _ = st.Bots().Get(n.Owner)

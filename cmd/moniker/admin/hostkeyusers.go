@@ -63,7 +63,7 @@ func measureHostKeyAdoption(node Node, hostKey id.Fingerprint) hostKeyAdoption {
 func (h *hostKeyAdoption) addUser(s *fsm.State, p users.User, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
 	sessions, keys := s.Lease().SessionsOf(p.ID), s.Keys().OfUser(p.ID)
-	if p.ID.Guest() || len(keys) == 0 || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
+	if p.ID.Guest() || len(keys) == 0 || (len(sessions) == 0 && s.Time().Sub(p.LastSeen) > recent) {
 		return
 	}
 	before := len(h.pending)
@@ -76,7 +76,7 @@ func (h *hostKeyAdoption) addUser(s *fsm.State, p users.User, hostKey id.Fingerp
 		})
 		seen := k.Used
 		if (seen == 0 && k.First()) || len(keys) == 1 { // the state records login times per key only after a user has added a second key
-			seen = p.Wall
+			seen = p.LastSeenWall
 		}
 		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
 			h.pending = append(h.pending, outdatedClientJSON{nullString(p.Nick), p.ID, k.Print, online, timestamp(seen), bot})

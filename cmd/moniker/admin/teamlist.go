@@ -132,7 +132,7 @@ func teamMemberToJSON(s *fsm.State, name lease.Ownership, pushURL string) teamMe
 	case m.Connected:
 		m.LastLogin = timestamp(s.Clock())
 	case len(s.Rooms().OfUser(who)) > 0: // a user is in a room from the first login on
-		m.LastLogin = timestamp(max(person.Wall, name.Wall)) // an exec command changes only the nickname's time
+		m.LastLogin = timestamp(max(person.LastSeenWall, name.Wall)) // an exec command changes only the nickname's time
 	}
 	if !s.MayLogIn(who) {
 		return m

@@ -52,7 +52,7 @@ func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
 	own := s.Profiles().OfUser(who)
 	away, _ := s.Away(who)
 	p := userRecord{
-		Event: "person", Owner: who, Nick: row.Nick, Seen: record.Time(row.Wall), Away: away.Text,
+		Event: "person", Owner: who, Nick: row.Nick, Seen: record.Time(row.LastSeenWall), Away: away.Text,
 		Addresses: s.Origins().OfUser(who).Addresses(), Preferences: map[profile.Name]string{}, Ignores: own.Ignores,
 	}
 	_, p.Bot = s.Bots().Get(who)

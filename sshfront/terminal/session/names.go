@@ -25,7 +25,7 @@ func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.Pr
 	p, known := st.Users().Get(who)
 	sessions := st.Lease().Connections(st.Lease().SessionsOf(who))
 	if len(sessions) == 0 {
-		return timeline.PreviousLogin{Known: known, Left: p.Wall, Lost: sessionRecentlyEndedByNodeLoss(st, who, key)}
+		return timeline.PreviousLogin{Known: known, Left: p.LastSeenWall, Lost: sessionRecentlyEndedByNodeLoss(st, who, key)}
 	}
 	silent := slash.Silence(st, sessions[0]) // shortest silence among the user's sessions
 	for _, sid := range sessions[1:] {
