@@ -144,7 +144,7 @@ func (t *tx) propagateEvents(firstEvent int) {
 			t.streams.Close(t.Turn, e.Session.Incarnation)
 		case turn.Detached:
 			if e.Cause != turn.ForCommand && !e.Command {
-				t.users.Left(t.Turn, e.Identity)
+				t.users.RecordOffline(t.Turn, e.Identity)
 				t.rooms.KeepHeres(t.Turn, e.Identity, e.Began)
 			}
 			t.presence.ClearIdle(t.Turn, e.Session)

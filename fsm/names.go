@@ -148,7 +148,7 @@ func (c ReserveNick) run(t *tx) Answer {
 	if a, ok := t.evictForNewUser(c.Owner); !ok {
 		return a
 	}
-	t.users.See(t.Turn, c.Owner, c.Nick.Display)
+	t.users.RecordOnline(t.Turn, c.Owner, c.Nick.Display)
 	t.refused.Lift(t.Turn, refused.ID{Key: c.Nick.Key, Who: c.Owner})
 	return okWithEvent(t.lease.Reserve(t.Turn, c.Nick, c.Owner, t.nickExpiryPeriods(), c.By))
 }
@@ -250,7 +250,7 @@ func (c RenameNick) run(t *tx) Answer {
 	if t.meta.level >= 2 && old.Nick.Key != c.To.Key && !old.Owner.Guest() && t.refused.Len() < refused.Max {
 		t.refused.Put(t.Turn, newBlockedNickRow(old.Nick, old.Owner, c.By)) // prevent the user from claiming the old nickname again
 	}
-	t.users.See(t.Turn, old.Owner, c.To.Display)
+	t.users.RecordOnline(t.Turn, old.Owner, c.To.Display)
 	return Answer{Code: OK, Event: at, Token: token}
 }
 

@@ -118,9 +118,9 @@ func (c Attach) grant(t *tx) Answer {
 // recordLogin records the user, key and address of the login, and makes sure that the user is in a room.
 func (c Attach) recordLogin(t *tx) {
 	if c.For == ForCommand {
-		t.users.Use(t.Turn, c.Identity, c.Nick.Display)
+		t.users.RecordExec(t.Turn, c.Identity, c.Nick.Display)
 	} else {
-		t.users.See(t.Turn, c.Identity, c.Nick.Display)
+		t.users.RecordOnline(t.Turn, c.Identity, c.Nick.Display)
 	}
 	t.keys.Use(t.Turn, c.loginKey())
 	if c.Address != "" && t.meta.level >= 2 {
@@ -166,7 +166,7 @@ func (c Claim) run(t *tx) Answer {
 	token, at := t.lease.Move(t.Turn, s, c.Nick, t.nickExpiryPeriods(), t.meta.level < 2)
 	t.autoRegister(s.Identity, c.Nick.Key, s.For)
 	t.expireExcessGracePeriods(s.Identity)
-	t.users.See(t.Turn, s.Identity, c.Nick.Display)
+	t.users.RecordOnline(t.Turn, s.Identity, c.Nick.Display)
 	return Answer{Code: OK, Event: at, Token: token}
 }
 

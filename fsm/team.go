@@ -58,7 +58,7 @@ func (t *tx) renameTeamMember(old string, to lease.Nick, by id.Identity) {
 	} else {
 		t.lease.Expel(t.Turn, old, turn.ByOperator, by)
 	}
-	t.users.See(t.Turn, oldStatus.Owner, to.Display)
+	t.users.RecordOnline(t.Turn, oldStatus.Owner, to.Display)
 }
 
 // LeaveTeam atomically removes a user from the team, the allowlist and the list of operators. The user retains their

@@ -132,8 +132,8 @@ func (t *Table) Len() int { return t.rows.Len() }
 // In returns the users in one shard (see lease.Groups), in no particular order.
 func (t *Table) In(group int) iter.Seq[User] { return t.rows.Shard(group) }
 
-// See records that an identity is online under the given nickname.
-func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
+// RecordOnline records that an identity is online under the given nickname.
+func (t *Table) RecordOnline(tn *turn.Turn, who id.Identity, nick string) {
 	p, _ := t.rows.Get(who)
 	p.ID = who
 	p.Nick = nick
@@ -142,20 +142,20 @@ func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// Use records that an identity is running an exec command. Running an exec command does not count as being online, so
-// Use does not change a known user's stored nickname or displayed last-seen time.
-func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
+// RecordExec records that an identity is running an exec command. Running an exec command does not count as being online, so
+// RecordExec does not change a known user's stored nickname or displayed last-seen time.
+func (t *Table) RecordExec(tn *turn.Turn, who id.Identity, nick string) {
 	p, known := t.rows.Get(who)
 	if !known {
-		t.See(tn, who, nick)
+		t.RecordOnline(tn, who, nick)
 		return
 	}
 	p.LastSeen = tn.Now
 	t.put(tn, p)
 }
 
-// Left records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
-func (t *Table) Left(tn *turn.Turn, who id.Identity) {
+// RecordOffline records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
+func (t *Table) RecordOffline(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
 	if !ok || (p.LastSeen == tn.Now && p.LastSeenWall == tn.Wall && len(p.RemovalNotices) == 0) {
 		return

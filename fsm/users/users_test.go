@@ -70,7 +70,7 @@ func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 			case 0:
 				tab.Forget(now, who)
 			case 1:
-				tab.Left(now, who)
+				tab.RecordOffline(now, who)
 			case 2:
 				named[who] = !named[who]
 				tab.NicksChanged(who)
@@ -79,7 +79,7 @@ func TestEvictionQueueYieldsLeastRecentlySeenUser(t *testing.T) {
 				tabletest.Copy(rt, tab.Parts(), restored.Parts())
 				tab = restored
 			default:
-				tab.See(now, who, "nick")
+				tab.RecordOnline(now, who, "nick")
 			}
 			if err := tab.Check(); err != nil {
 				rt.Fatal(err)
