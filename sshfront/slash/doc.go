@@ -7,13 +7,14 @@
 // # Adding a command
 //
 // To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for
-// mistyped commands are generated from these tables.
+// mistyped commands are generated from these tables. The name must not be in another entry's Also or Synonyms. In Usage,
+// NAME stands for a nickname.
 //
 //	messageCommands     messages.go     posting, editing and reacting
 //	roomCommands        rooms.go        joining, leaving and describing rooms
 //	userCommands        users.go        listing and looking up users
 //	accountCommands     account.go      the user's nickname, keys and settings
-//	infoCommands        find.go         history, cluster status, help; /search is in search.go
+//	infoCommands        info.go         history, search, cluster status and help
 //	moderationCommands  moderation.go   commands for moderators
 //
 // See Command for the fields of an entry. This is a complete command:
@@ -31,19 +32,22 @@
 // A command that takes text of the user's choice must have FreeText. Its line is then held after a failed switch, and
 // Line.Run refuses it if the room was opened meanwhile. Set Private or ofUser only if the text goes to no room.
 //
-// To change the state, call a method of the chat.Actor in the Call, and pass its results to c.toOutcome, as /away does.
-// Then:
+// A command that changes the state calls a method of the chat.Actor in its Call, and passes the results to c.toOutcome,
+// as /away does.
 //
-//  1. Run .ci/run update, and review the changes in testdata/story.golden and docs/commands.md.
-//  2. Translate Help, Usage and the answers as package lang describes, and update again.
+// For every new command:
+//
+//  1. Run .ci/run update. It adds the new texts to text/lang/zh_CN.po.
+//  2. Translate them as package lang describes, and update again. Review the changes in the golden files and in the
+//     manual's tables of commands.
 //  3. Test the command with newTestCluster. A test that needs SSH belongs in sshfront/terminal/session/overssh, because
 //     here it would make go test compile the whole front end again. TestComplete may need to list the name.
 //  4. Add a step to chatSteps in test/e2e/commands_test.go, and a call to recordChatCalls in
 //     test/compat/calls_test.go. Only long runs check these two.
 //
-// A running bot may offer the new name, or a name one typo away. Set yieldsToBots, so that the bot still gets its lines.
-// A command that takes private text must not yield. Users then call the bot's command as /NAME@BOT, so say that in the
-// changelog.
+// A running bot may offer the new name, or a name one typo away, unless that name is in reservedNames. Set yieldsToBots,
+// so that the bot still gets its lines. A command that takes private text must not yield. Users then call the bot's
+// command as /NAME@BOT, so say that in the changelog.
 //
 // A command for `ssh HOST` belongs in sshfront/exec instead, and needs a row in fronttest.Interfaces.
 //

@@ -12,6 +12,18 @@ import (
 	"github.com/clipperhouse/displaywidth"
 )
 
+func TestEachNameBelongsToOneCommand(t *testing.T) {
+	owners := map[string]string{}
+	for _, cmd := range Commands() {
+		for _, name := range slices.Concat([]string{cmd.Name}, cmd.Also, cmd.Synonyms) {
+			if owner, taken := owners[name]; taken {
+				t.Errorf("%q is a name, an alias or a synonym of both /%s and /%s", name, owner, cmd.Name)
+			}
+			owners[name] = cmd.Name
+		}
+	}
+}
+
 func TestEveryCommandIsListedAndExplained(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
