@@ -8,7 +8,7 @@
 //	text/       parses, cleans, translates and formats text, and knows no users or rooms
 //	limit/      protects a node from its clients
 //	reconnect/  finds a node for a client
-//	chat/       the rules of the chat, which all interfaces share
+//	chat/       the rules that all interfaces share; fsm has the last word on what a user may do
 //	slash/      the slash commands
 //	exec/       the interface `ssh HOST COMMAND`
 //	bot/        the interface for bots, and their Go client
@@ -141,7 +141,7 @@
 //
 //	test/front/rules          checks every rule on every interface
 //	test/front/typists        simulates users and webhooks under random faults
-//	test/front/features       covers guests, offline users, read positions, scheduling and search
+//	test/front/features       covers features that span packages, such as guests, the roll call and search
 //
 // The tests share these packages:
 //

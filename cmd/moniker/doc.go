@@ -3,7 +3,7 @@
 //
 // # Directories
 //
-// Each directory imports only those before it. Start reading at app/serve.go.
+// The packages of a group import no later group. Start reading at app/serve.go.
 //
 // The directory cli has what all subcommands share:
 //
@@ -26,8 +26,8 @@
 // The directory backup saves a cluster's data, and begins a new cluster from it:
 //
 //	backup              the format of a backup file
-//	backup/backupset    the backups that belong to a cluster, and their schedule
-//	backup/nodebackup   writes the backups of a running node
+//	backup/backupset    the schedule of backups, which also deletes old ones
+//	backup/nodebackup   reads a running node into a backup
 //	backup/recovery     `moniker restore` and `moniker recover`
 //
 // The directory admin has `moniker admin`:

@@ -11,8 +11,9 @@
 //     confirmation is needed if the action explicitly names the one message to destroy or the one user to admit.
 //     Programs are not asked to confirm.
 //
-// The packages in this directory have the other rules that the interfaces share, such as who may log in and read (host)
-// and whom a message addresses (mention). Package sshfront lists them.
+// The packages in this directory have the other rules that the interfaces share, such as what a session may read (host)
+// and whom a message addresses (mention). Package sshfront lists them. The permissions themselves are in package fsm:
+// see State.MayLogIn, State.MayCall and rights.go.
 //
 // The caller decides which place an input line applies to. At a terminal, package queue holds back lines that were
 // typed for a different place.
@@ -33,7 +34,7 @@
 //	roll.go        finds who has answered a call
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room
-//	moderation.go  kick, ban, mute, appoint an operator
+//	moderation.go  kick, ban, mute, appoint a moderator
 //	account.go     the user's own nicknames and ignore list; away.go has their away status
 //	codes.go       prevents /key add codes from leaking into texts
 //	retention.go   retention periods, and what an erasure also removes
