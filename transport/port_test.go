@@ -199,7 +199,7 @@ func TestUnknownPeerIsRefusedUntilKnownAsMember(t *testing.T) {
 		b.Handle(testProto, echo)
 		defer runPorts(t, a, b)()
 		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrUnknownPeer) || errors.Is(err, ErrRemoved) {
-			t.Errorf("the unknown peer got %v, want ErrStranger", err)
+			t.Errorf("the unknown peer got %v, want ErrUnknownPeer", err)
 		}
 		synctest.Wait() // node b closes the connection only after it has sent the refusal
 		if peers := b.Peers(); len(peers) > 0 {

@@ -174,7 +174,7 @@ func (n *Ownership) Serialize(x *wire.Coder) {
 	wire.Int(x, &n.ReservedUntil)
 }
 
-// nameRow wraps Ownership to add the Key method that a table row needs. Name cannot have this method, because it already
+// nameRow wraps Ownership to add the Key method that a table row needs. Ownership cannot have this method, because it already
 // has a Key field.
 type nameRow struct{ Ownership }
 

@@ -62,13 +62,13 @@ func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.
 
 // SetBlocked adds a node name to Secret.BlockedNames or removes it, and reports whether the list changed. It does nothing in
 // a cluster that has never had a secret.
-func (t *Table) SetBlocked(tn *turn.Turn, name string, barred bool) bool {
+func (t *Table) SetBlocked(tn *turn.Turn, name string, blocked bool) bool {
 	s, ok := t.Secret()
-	if !ok || slices.Contains(s.BlockedNames, name) == barred {
+	if !ok || slices.Contains(s.BlockedNames, name) == blocked {
 		return false
 	}
 	s.BlockedNames = slices.DeleteFunc(slices.Clone(s.BlockedNames), func(other string) bool { return other == name })
-	if barred {
+	if blocked {
 		s.BlockedNames = append(s.BlockedNames[max(0, len(s.BlockedNames)+1-MaxBlockedNames):], name)
 	}
 	t.putSecret(tn, s)

@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Lines is the maximum number of idempotency keys stored per identity. FewKeyedPosts is a lower limit that is enough for
+// MaxKeyedPosts is the maximum number of idempotency keys stored per identity. FewKeyedPosts is a lower limit that is enough for
 // most retries.
 const (
 	MaxKeyedPosts = 64

@@ -32,7 +32,7 @@ func randomField(r *rand.Rand, name string) any {
 		return Ground(r.IntN(3))
 	case "Stamps":
 		return Stamps(r.IntN(len(ClockStyles())))
-	case "Name", "Keywords":
+	case "Nick", "Keywords":
 		return []string{"", "alice", "bob"}[r.IntN(3)]
 	case "Words":
 		return [][]string{nil, nil, {"disk"}, {"so", "DISK"}}[r.IntN(4)]
@@ -130,7 +130,7 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	var names []string
 	for field := range reflect.TypeFor[Style]().Fields() {
 		switch name := field.Name; name {
-		case "Name", "Keywords", "Words": // these fields need not be in the cache key, because the messages that they affect are never cached
+		case "Nick", "Keywords", "Words": // these fields need not be in the cache key, because the messages that they affect are never cached
 		case "Zone", "Lang": // these fields affect only the timestamp, which is in the cache key as Said.Clock
 		default:
 			names = append(names, strings.ToLower(name))

@@ -35,8 +35,8 @@ func All() []Bug {
 			Grace: time.Second, Clients: 48, Invariants: []string{"Fenced", "One owner"},
 			replacements: []replacement{
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
-				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\topts.skipGrace",
-					new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\topts.skipGrace"},
+				{file: "fsm/lease/claim.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Ownership\n\topts.skipGrace",
+					new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Ownership\n\topts.skipGrace"},
 				{file: "fsm/sessions.go", old: ".Token != token {", new: ".Token < token {"},
 				{file: "cluster/internal/incarnation/health.go", old: "\tcase h.age > lease+h.grace-h.grace/clockDriftDivisor:\n\t\treturn Lost\n", new: ""},
 			},
