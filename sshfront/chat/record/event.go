@@ -10,39 +10,39 @@ import (
 // These are the event types, as they appear in Event.Event. The fields that their comments mention belong to the
 // Event struct.
 const (
-	Message      = "message"         // a room message, or a direct message if the To field is set; in history it may be edited or deleted
-	Edited       = "edited"          // a message was edited; the Of field has its ID, and the Text field its new text
-	Deleted      = "deleted"         // the message in the Of field was deleted; the By field is set unless its author deleted it
-	Cleared      = "cleared"         // an operator deleted the user's messages in the room; the Text field has the count
-	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
-	RoomDeleted  = "room deleted"    // an operator erased all messages in the room
-	Reacted      = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author
-	Unreacted    = "unreacted"       // the user removed a reaction
-	Joined       = "joined"          // the user joined the room
-	Left         = "left"            // the user left the room; the Cause field is set if they were removed
-	Connected    = "connected"       // a session of the user began
-	Disconnected = "disconnected"    // a session of the user ended
-	Renamed      = "renamed"         // the user changed nickname; sent after "disconnected" for the old one (Old field) and "connected" for the new one
-	Topic        = "topic"           // the room's topic changed; the Text field is empty if the topic was removed
-	Private      = "private"         // the room is for members and invited users only
-	Public       = "public"          // the room is open to all users
-	Registered   = "registered only" // only registered users may enter the room and post there
-	ForAll       = "for all"         // the room is not limited to registered users
-	ReadOnly     = "read-only"       // only room operators may post in the room
-	Writable     = "writable"        // the room is not read-only
-	Slow         = "slow"            // the room's slow mode interval (For field) changed; zero turns slow mode off
-	Retention    = "retention"       // the room's retention period changed to the For field; if For is absent, the cluster default applies unless the Text field is "nothing"
-	RoomGiven    = "room given"      // the user became an operator of the room
-	RoomTaken    = "room taken"      // the user is no longer an operator of the room
-	Invited      = "invited"         // the user in the To field was invited to the room
-	Uninvited    = "uninvited"       // an invitation to the room was withdrawn
-	Muted        = "muted"           // the reader was muted, in the room or cluster-wide
-	Unmuted      = "unmuted"         // the reader was unmuted
-	Banned       = "banned"          // the reader was banned from the room (duration in the For field); "left" follows if they were a member
-	Unbanned     = "unbanned"        // the reader may join the room again
-	Motd         = "motd"            // the message of the day (Text field) changed
-	Called       = "called"          // a user ran a bot command, with the arguments in the Text field; sent only to the bot in the To field
-	Skipped      = "skipped"         // events were lost because the reader or its node was too slow
+	Message             = "message"         // a room message, or a direct message if the To field is set; in history it may be edited or deleted
+	Edited              = "edited"          // a message was edited; the Of field has its ID, and the Text field its new text
+	Deleted             = "deleted"         // the message in the Of field was deleted; the By field is set unless its author deleted it
+	Cleared             = "cleared"         // an operator deleted the user's messages in the room; the Text field has the count
+	Forgotten           = "forgotten"       // the user was erased, with their messages, conversations and reactions
+	RoomDeleted         = "room deleted"    // an operator erased all messages in the room
+	Reacted             = "reacted"         // the user added a reaction (Text field) to a message (Of field); the To field names the message's author
+	Unreacted           = "unreacted"       // the user removed a reaction
+	Joined              = "joined"          // the user joined the room
+	Left                = "left"            // the user left the room; the Cause field is set if they were removed
+	Connected           = "connected"       // a session of the user began
+	Disconnected        = "disconnected"    // a session of the user ended
+	Renamed             = "renamed"         // the user changed nickname; sent after "disconnected" for the old one (Old field) and "connected" for the new one
+	Topic               = "topic"           // the room's topic changed; the Text field is empty if the topic was removed
+	Private             = "private"         // the room is for members and invited users only
+	Public              = "public"          // the room is open to all users
+	Registered          = "registered only" // only registered users may enter the room and post there
+	ForAll              = "for all"         // the room is not limited to registered users
+	ReadOnly            = "read-only"       // only room operators may post in the room
+	Writable            = "writable"        // the room is not read-only
+	Slow                = "slow"            // the room's slow mode interval (For field) changed; zero turns slow mode off
+	Retention           = "retention"       // the room's retention period changed to the For field; if For is absent, the cluster default applies unless the Text field is "nothing"
+	RoomOperatorAdded   = "room given"      // the user became an operator of the room
+	RoomOperatorRemoved = "room taken"      // the user is no longer an operator of the room
+	Invited             = "invited"         // the user in the To field was invited to the room
+	Uninvited           = "uninvited"       // an invitation to the room was withdrawn
+	Muted               = "muted"           // the reader was muted, in the room or cluster-wide
+	Unmuted             = "unmuted"         // the reader was unmuted
+	Banned              = "banned"          // the reader was banned from the room (duration in the For field); "left" follows if they were a member
+	Unbanned            = "unbanned"        // the reader may join the room again
+	Motd                = "motd"            // the message of the day (Text field) changed
+	Called              = "called"          // a user ran a bot command, with the arguments in the Text field; sent only to the bot in the To field
+	Skipped             = "skipped"         // events were lost because the reader or its node was too slow
 )
 
 // Event is the JSON form of an event that the reader may see. The Nick and Owner fields normally identify the user
@@ -204,8 +204,8 @@ var eventNames = map[turn.Kind]string{
 	turn.RoomWritable:        Writable,
 	turn.RoomSlowed:          Slow,
 	turn.RoomRetained:        Retention,
-	turn.RoomOperatorAdded:   RoomGiven,
-	turn.RoomOperatorRemoved: RoomTaken,
+	turn.RoomOperatorAdded:   RoomOperatorAdded,
+	turn.RoomOperatorRemoved: RoomOperatorRemoved,
 	turn.Invited:             Invited,
 	turn.Uninvited:           Uninvited,
 	turn.MotdSet:             Motd,

@@ -40,8 +40,8 @@ func (s *session) showEvent(e client.Event) {
 		if e.ToOwner == s.owner {
 			s.send(eventLine(e, s.actorHostmask(e), "INVITE", s.nick(), e.Room))
 		}
-	case record.RoomGiven, record.RoomTaken:
-		s.showOperatorChange(e, e.Event == record.RoomGiven)
+	case record.RoomOperatorAdded, record.RoomOperatorRemoved:
+		s.showOperatorChange(e, e.Event == record.RoomOperatorAdded)
 	case "hello", "named":
 		s.node = cmp.Or(e.Node, s.node)
 		if e.Nick != s.name {
