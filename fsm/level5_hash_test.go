@@ -82,7 +82,7 @@ func TestLevel5BoundsAreStable(t *testing.T) {
 		"forgotten.MaxErasures": {forgotten.MaxErasures, 1000}, "origin.MaxAll": {origin.MaxAll, 5 << 20},
 		"history.MaxReactions": {history.MaxReactions, 8}, "history.MaxReactors": {history.MaxReactors, 50},
 		"member.MaxBarred": {member.MaxBlockedNames, 256}, "member.KeepRemoved": {int64(member.KeepRemoved / id.Day), 30},
-		"people.Lines": {users.MaxKeyedPosts, 64}, "people.News": {users.News, 8},
+		"people.Lines": {users.MaxKeyedPosts, 64}, "people.News": {users.MaxRemovalNotices, 8},
 		"maxEvictedRows": {maxEvictedRows, 256}, "maxEvictedUsers": {maxEvictedUsers, 16},
 		"MinKeeps": {int64(MinRetention / id.Second), 60}, "refused.Max": {refused.Max, 1000},
 		"presence.MaxText": {presence.MaxText, 120}, "stream.Window": {stream.Window, 1024},

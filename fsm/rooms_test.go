@@ -165,7 +165,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	wantNotices() // no notice is stored, because bob is online
 	c.mustApply(incA, c.joinCommand(bob, "#r"))
 	var many []string
-	for i := range users.News + 1 {
+	for i := range users.MaxRemovalNotices + 1 {
 		name := fmt.Sprint("#m", i)
 		c.mustApply(incA, c.joinCommand(alice, name))
 		c.mustApply(incA, c.joinCommand(bob, name))
@@ -185,7 +185,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 	for _, name := range many[1:] {
 		kick(name)
 	}
-	if p, _ := c.s.Users().Get(bob); len(p.RemovalNotices) != users.News || p.RemovalNotices[0].Place != "#m1" {
+	if p, _ := c.s.Users().Get(bob); len(p.RemovalNotices) != users.MaxRemovalNotices || p.RemovalNotices[0].Place != "#m1" {
 		t.Fatalf("%+v", p.RemovalNotices)
 	}
 	// Banning a user who is not in the room creates a notice only if the user was invited.

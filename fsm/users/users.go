@@ -34,8 +34,8 @@ type KeyedPost struct {
 	At id.Event
 }
 
-// News is the maximum number of notices stored for an offline user.
-const News = 8
+// MaxRemovalNotices is the maximum number of notices stored for an offline user.
+const MaxRemovalNotices = 8
 
 const (
 	maxPlace  = 200
@@ -88,7 +88,7 @@ func (p *User) Serialize(x *wire.Coder) {
 		wire.String(x, &l.ID, MaxIdempotencyKey)
 		l.At.Serialize(x)
 	})
-	wire.List(x, &p.RemovalNotices, News, func(x *wire.Coder, n *RemovalNotice) {
+	wire.List(x, &p.RemovalNotices, MaxRemovalNotices, func(x *wire.Coder, n *RemovalNotice) {
 		wire.String(x, &n.Place, maxPlace)
 		x.Flags(&n.Banned, &n.Deleted)
 		wire.String(x, &n.By, maxName)
@@ -173,7 +173,7 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n RemovalNotice) {
 	if !ok {
 		return
 	}
-	p.RemovalNotices = appendBounded(p.RemovalNotices, n, News)
+	p.RemovalNotices = appendBounded(p.RemovalNotices, n, MaxRemovalNotices)
 	t.put(tn, p)
 }
 
@@ -275,7 +275,7 @@ func (t *Table) Check() error { return scan.Check(t.rows.Shard, t.rows.Sorted, t
 
 func (t *Table) checkUsers(users iter.Seq[User]) error {
 	for p := range users {
-		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.RemovalNotices) > News {
+		if len(p.KeyedPosts) > MaxKeyedPosts || len(p.RemovalNotices) > MaxRemovalNotices {
 			return fmt.Errorf("users: of %s %d lines are remembered, and %d things that befell them", p.ID, len(p.KeyedPosts), len(p.RemovalNotices))
 		}
 		if t.evictable.Has(p.ID) == t.hasName(p.ID) {
