@@ -38,8 +38,13 @@ var order = []string{
 	"test",
 }
 
-// keptApart lists, for a top-level directory, the lower ones that it must not import either.
-var keptApart = map[string][]string{"transport": {"fsm"}, "sshfront": {"transport", "cluster"}}
+// keptApart lists, for a directory, the lower ones that it must not import either.
+var keptApart = map[string][]string{
+	"transport":                {"fsm"},
+	"sshfront":                 {"transport", "cluster"},
+	"test/support/fakecluster": {"transport", "cluster"},
+	"test/support/fronttest":   {"transport", "cluster"},
+}
 
 // rowOf returns the index of a package's row in order, or -1. The rows sshfront and cmd/moniker stand only for those two
 // packages, so a new directory below them needs a row.
@@ -57,16 +62,29 @@ func topLevelDir(pkg string) string {
 // mayImport reports whether a file may import a package of this module. A test may also import its whole top-level
 // directory and the shared libraries.
 func (f sourceFile) mayImport(pkg string) bool {
-	if f.test && (topLevelDir(pkg) == topLevelDir(f.pkg) || isSharedLibrary(pkg)) {
+	if f.test && (topLevelDir(pkg) == topLevelDir(f.pkg) || mayUseLibrary(topLevelDir(f.pkg), pkg)) {
 		return true
 	}
-	return rowOf(pkg) <= rowOf(f.pkg) && !isUnderDir(pkg, keptApart[topLevelDir(f.pkg)]...)
+	for dir, others := range keptApart {
+		if isUnderDir(f.pkg, dir) && isUnderDir(pkg, others...) {
+			return false
+		}
+	}
+	return rowOf(pkg) <= rowOf(f.pkg)
 }
 
-// isSharedLibrary reports whether the tests of every layer may import a package. The ledger is left out, because its
-// subpackages import the cluster.
-func isSharedLibrary(pkg string) bool {
-	return isUnderDir(pkg, "test/support") && !isUnderDir(pkg, "test/support/ledger")
+// mayUseLibrary reports whether the tests of a top-level directory may import a package as a shared library. A library
+// that imports a higher directory is not for the tests of a lower one.
+func mayUseLibrary(top, pkg string) bool {
+	switch {
+	case isUnderDir(pkg, "test/support/ledger"):
+		return false
+	case pkg == "test/support/cmdtest":
+		return top == "cmd"
+	case isUnderDir(pkg, "test/support/fake", "test/support/fakecluster", "test/support/fronttest", "test/support/testkey"):
+		return top == "sshfront" || top == "cmd"
+	}
+	return isUnderDir(pkg, "test/support")
 }
 
 func TestImportsRespectLayers(t *testing.T) {
@@ -98,6 +116,9 @@ func TestImportsRespectLayers(t *testing.T) {
 	assertRejects(t, r, "sshfront/chat may not import", exampleFile("sshfront/chat/host/a.go", `import "moniker/sshfront/slash"`))
 	assertRejects(t, r, "sshfront/slash may not import", exampleFile("sshfront/slash/a.go", `import "moniker/sshfront"`))
 	assertRejects(t, r, "backup may not import", exampleFile("cmd/moniker/backup/nodebackup/a.go", `import "moniker/cmd/moniker/admin"`))
+	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/support/fronttest"`))
+	assertRejects(t, r, "sshfront may not import", exampleFile("sshfront/a_test.go", `import "moniker/test/support/cmdtest"`))
+	assertRejects(t, r, "test may not import", exampleFile("test/support/fakecluster/a.go", `import "moniker/cluster"`))
 	assertAllows(t, r, exampleFile("cmd/moniker/client/irc/a_test.go", `import "moniker/cmd/moniker/app"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a.go", `import "moniker/test/support/ports"`))
 	assertRejects(t, r, "cluster may not import", exampleFile("cluster/a_test.go", `import "moniker/test/sim"`))
