@@ -80,8 +80,8 @@ func (t *tx) queueOfflineNotice(who id.Identity, p users.RemovalNotice) {
 	}
 }
 
-// RemovalNotices returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name of a
-// notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
+// RemovalNotices returns the notices of kicks and bans to show when a user logs in. If a new room has reused the name
+// of a notice's room, RemovalNotices omits the notice, because it would appear to be about the new room.
 func (s *State) RemovalNotices(who id.Identity) []users.RemovalNotice {
 	p, _ := s.users.Get(who)
 	return slices.DeleteFunc(slices.Clone(p.RemovalNotices), func(n users.RemovalNotice) bool {

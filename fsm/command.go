@@ -227,8 +227,8 @@ func (k Kind) Level() uint64 {
 }
 
 // Proposal is a command with its sequence number in the stream of the proposing node. Number is zero for commands
-// that bypass streams: LeaderStart, Tick, Bootstrap, Register, Renew, Exit and RaiseLevel. These commands open or close a
-// stream, or must not wait behind a stream's other commands. RaiseLevel bypasses streams because a leader on an older
+// that bypass streams: LeaderStart, Tick, Bootstrap, Register, Renew, Exit and RaiseLevel. These commands open or close
+// a stream, or must not wait behind a stream's other commands. RaiseLevel bypasses streams because a leader on an older
 // release may drop it as unknown, and the missing number would stall the stream.
 type Proposal struct {
 	From    id.Incarnation

@@ -50,8 +50,8 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 	return b, s.Invariants()
 }
 
-// RecordAuditEntry adds an audit entry for the admin action that began an epoch, if the feature level has an audit log. It
-// is not a command, and is called directly after NextEpoch.
+// RecordAuditEntry adds an audit entry for the admin action that began an epoch, if the feature level has an audit log.
+// It is not a command, and is called directly after NextEpoch.
 func (s *State) RecordAuditEntry(a audit.Entry) {
 	if s.Level() < KindBeginAuditEntry.Level() {
 		return

@@ -17,8 +17,8 @@ import (
 
 // Post sends a message to a room, or a direct message to the owner of a nickname, who may be offline. It is refused
 // unless Token is the current fencing token of the session's nickname, so that a partitioned node cannot post under a
-// nickname that has a new owner. It is also refused if State.CannotPost is true, or if the sender exceeds the room's slow
-// mode rate. A retry with the same idempotency key (IdempotencyKey) returns the original answer.
+// nickname that has a new owner. It is also refused if State.CannotPost is true, or if the sender exceeds the room's
+// slow mode rate. A retry with the same idempotency key (IdempotencyKey) returns the original answer.
 type Post struct {
 	Session        id.Session
 	Token          id.Token

@@ -69,8 +69,8 @@ func (c KeepNick) run(t *tx) Answer {
 	return okWithEvent(at)
 }
 
-// ReleaseUnusedNick releases one of the user's nicknames that is reserved or in its grace period. To release a nickname that has
-// a live session, use Release.
+// ReleaseUnusedNick releases one of the user's nicknames that is reserved or in its grace period. To release a nickname
+// that has a live session, use Release.
 type ReleaseUnusedNick struct {
 	Session id.Session
 	Token   id.Token // the fencing token of the session's current nickname

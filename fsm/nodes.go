@@ -101,8 +101,8 @@ func (c Exit) run(t *tx) Answer {
 	return Answer{Code: OK}
 }
 
-// NeedsTimestamps reports whether the leader should write a timestamp to the log every second, even when idle. It returns
-// true while any node lease has not been renewed under the current leader or is past half its TTL. A new leader
+// NeedsTimestamps reports whether the leader should write a timestamp to the log every second, even when idle. It
+// returns true while any node lease has not been renewed under the current leader or is past half its TTL. A new leader
 // resumes cluster time from the last log entry. Without these writes, repeated leader changes could therefore stop
 // cluster time, and the lease would never expire.
 func (s *State) NeedsTimestamps() bool {

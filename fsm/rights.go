@@ -17,9 +17,9 @@ func (s *State) IsRoomOperator(name string, who id.Identity) bool {
 	return s.IsRoomOperatorFunc(name)(who)
 }
 
-// IsRoomOperatorFunc returns a predicate that reports whether a user is an operator of the room. The predicate is valid until
-// the state changes. It is faster than calling IsRoomOperator for many users, because it scans the members for an acting
-// operator only once.
+// IsRoomOperatorFunc returns a predicate that reports whether a user is an operator of the room. The predicate is valid
+// until the state changes. It is faster than calling IsRoomOperator for many users, because it scans the members for an
+// acting operator only once.
 func (s *State) IsRoomOperatorFunc(name string) func(id.Identity) bool {
 	_, exists := s.rooms.Room(name)
 	acting, hasActing := s.actingOperator(name)
@@ -97,9 +97,9 @@ func (s *State) ApplicableBan(place string, kind ban.Kind, who id.Identity) (ban
 	return b, ok
 }
 
-// HidesStatusTexts reports whether a user's status texts, such as their away message, are hidden from a reader because the user
-// is muted in a place. An empty place means the whole cluster. The texts are never hidden from operators or from the
-// user themselves.
+// HidesStatusTexts reports whether a user's status texts, such as their away message, are hidden from a reader because
+// the user is muted in a place. An empty place means the whole cluster. The texts are never hidden from operators or
+// from the user themselves.
 func (s *State) HidesStatusTexts(place string, who, reader id.Identity) bool {
 	_, muted := s.ApplicableBan(place, ban.Mute, who)
 	return muted && who != reader && !s.isClusterOperator(reader) && !s.IsRoomOperator(place, reader)

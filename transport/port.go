@@ -29,8 +29,9 @@ type Config struct {
 	// Denied reports whether a node was removed. It is called concurrently and must not block.
 	// If it is nil, no node is denied.
 	Denied func(nodeID string) bool
-	// IsUnknownPeer reports whether a node is not yet known as a member. Such a node is refused but may retry. IsUnknownPeer is
-	// called concurrently and must not block. If it is nil, any node with a certificate of this cluster is accepted.
+	// IsUnknownPeer reports whether a node is not yet known as a member. Such a node is refused but may retry.
+	// IsUnknownPeer is called concurrently and must not block. If it is nil, any node with a certificate of this cluster
+	// is accepted.
 	IsUnknownPeer func(nodeID string) bool
 	// Logger gets messages about rejected connections. If it is nil, nothing is logged.
 	Logger hclog.Logger

@@ -134,8 +134,8 @@ func (c *Coverage) Serialize(x *wire.Coder) {
 	}
 }
 
-// SerializeHoles encodes or decodes Lost and Holes separately. It must be called after Serialize, at a position in the data
-// that release 0.3.0 does not read.
+// SerializeHoles encodes or decodes Lost and Holes separately. It must be called after Serialize, at a position in the
+// data that release 0.3.0 does not read.
 func (c *Coverage) SerializeHoles(x *wire.Coder) {
 	c.Lost.Serialize(x)
 	c.Holes.Serialize(x)

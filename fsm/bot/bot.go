@@ -38,8 +38,8 @@ func (c *Command) Serialize(x *wire.Coder) {
 	wire.String(x, &c.Help, MaxHelp)
 }
 
-// ValidCommands reports whether a list of commands is valid. The list may have at most MaxCommands entries. Each name must be
-// unique, begin with a letter, and consist of lower-case letters, digits and hyphens.
+// ValidCommands reports whether a list of commands is valid. The list may have at most MaxCommands entries. Each name
+// must be unique, begin with a letter, and consist of lower-case letters, digits and hyphens.
 func ValidCommands(all []Command) bool {
 	for i, c := range all {
 		if !isValidCommandName(c.Name) || slices.ContainsFunc(all[:i], func(o Command) bool { return o.Name == c.Name }) {

@@ -101,7 +101,8 @@ func (t *Table) SessionsOf(who id.Identity) []id.Session {
 	return live
 }
 
-// AllSessionsOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not removed yet.
+// AllSessionsOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not
+// removed yet.
 func (t *Table) AllSessionsOf(who id.Identity) []id.Session { return t.ix.sessionsByIdentity[who] }
 
 // Owned returns the keys of all nicknames that an identity owns, in any state, in byte order.

@@ -174,8 +174,8 @@ func (n *Ownership) Serialize(x *wire.Coder) {
 	wire.Int(x, &n.ReservedUntil)
 }
 
-// nameRow wraps Ownership to add the Key method that a table row needs. Ownership cannot have this method, because it already
-// has a Key field.
+// nameRow wraps Ownership to add the Key method that a table row needs. Ownership cannot have this method, because it
+// already has a Key field.
 type nameRow struct{ Ownership }
 
 // Key returns the nickname's key.

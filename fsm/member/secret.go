@@ -60,8 +60,8 @@ func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.
 	return tn.Emit(turn.Event{Kind: kind, Key: SecretKey, Identity: by})
 }
 
-// SetBlocked adds a node name to Secret.BlockedNames or removes it, and reports whether the list changed. It does nothing in
-// a cluster that has never had a secret.
+// SetBlocked adds a node name to Secret.BlockedNames or removes it, and reports whether the list changed. It does
+// nothing in a cluster that has never had a secret.
 func (t *Table) SetBlocked(tn *turn.Turn, name string, blocked bool) bool {
 	s, ok := t.Secret()
 	if !ok || slices.Contains(s.BlockedNames, name) == blocked {

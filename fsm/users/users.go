@@ -16,8 +16,8 @@ import (
 	"moniker/fsm/wire"
 )
 
-// MaxKeyedPosts is the maximum number of idempotency keys stored per identity. FewKeyedPosts is a lower limit that is enough for
-// most retries.
+// MaxKeyedPosts is the maximum number of idempotency keys stored per identity. FewKeyedPosts is a lower limit that is
+// enough for most retries.
 const (
 	MaxKeyedPosts = 64
 	FewKeyedPosts = 4
@@ -142,8 +142,8 @@ func (t *Table) RecordOnline(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// RecordExec records that an identity is running an exec command. Running an exec command does not count as being online, so
-// RecordExec does not change a known user's stored nickname or displayed last-seen time.
+// RecordExec records that an identity is running an exec command. Running an exec command does not count as being
+// online, so RecordExec does not change a known user's stored nickname or displayed last-seen time.
 func (t *Table) RecordExec(tn *turn.Turn, who id.Identity, nick string) {
 	p, known := t.rows.Get(who)
 	if !known {
@@ -154,7 +154,8 @@ func (t *Table) RecordExec(tn *turn.Turn, who id.Identity, nick string) {
 	t.put(tn, p)
 }
 
-// RecordOffline records that a user has gone offline. It sets their last-seen time to now and deletes their stored notices.
+// RecordOffline records that a user has gone offline. It sets their last-seen time to now and deletes their stored
+// notices.
 func (t *Table) RecordOffline(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
 	if !ok || (p.LastSeen == tn.Now && p.LastSeenWall == tn.Wall && len(p.RemovalNotices) == 0) {

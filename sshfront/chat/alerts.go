@@ -100,7 +100,8 @@ func (a Actor) isExactMemberNick(word string) bool {
 	})
 }
 
-// accentedNickOwners keeps the mention of a user such as Áll from being taken for a word. It implements match.OtherOwners.
+// accentedNickOwners keeps the mention of a user such as Áll from being taken for a word. It implements
+// match.OtherOwners.
 type accentedNickOwners struct {
 	view lookup.View
 	word string

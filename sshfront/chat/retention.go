@@ -101,8 +101,8 @@ func RemovedKeyWarnings(l lang.Lang, st *fsm.State, who id.Identity) (warnings [
 	return warnings
 }
 
-// ParseRetention parses a room's retention period, which is a duration, "nothing" or "default". The result is encoded as in
-// room.Room. The error is a user-facing sentence.
+// ParseRetention parses a room's retention period, which is a duration, "nothing" or "default". The result is encoded
+// as in room.Room. The error is a user-facing sentence.
 func ParseRetention(typed string, cluster fsm.Retention) (id.Duration, error) {
 	word := strings.ToLower(width.Fold.String(typed))
 	duration, err := amount.Age(typed)

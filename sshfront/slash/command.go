@@ -310,9 +310,9 @@ func changesAudienceBeforeMoreLines(text string) bool {
 	return (l.Moves() && !l.command.FreeText) || l.command.narrowsAudience
 }
 
-// PostsOrEdits reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is queued in
-// order, is displayed once it is committed, and is returned to its author if it cannot be sent. Other commands run
-// immediately.
+// PostsOrEdits reports whether the line posts or edits a message, as plain text and "/me TEXT" do. Such a line is
+// queued in order, is displayed once it is committed, and is returned to its author if it cannot be sent. Other
+// commands run immediately.
 func (l Line) PostsOrEdits() bool {
 	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }

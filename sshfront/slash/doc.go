@@ -8,7 +8,7 @@
 //
 // To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for
 // mistyped commands are generated from these tables. The name must not be in another entry's Also or Synonyms. In Usage,
-// NAME stands for a nickname.
+// write NAME for a nickname.
 //
 //	messageCommands     messages.go     posting, editing and reacting
 //	roomCommands        rooms.go        joining, leaving and describing rooms

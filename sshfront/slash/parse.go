@@ -126,8 +126,8 @@ func startsWithAny(text, chars string) bool {
 	return strings.ContainsAny(foldWidth(string(r)), chars)
 }
 
-// ParseKeyCode extracts the code from "/key CODE", typed by a user who has no nickname yet. The form "key CODE" is accepted
-// too, because a line with a space cannot be mistaken for a nickname.
+// ParseKeyCode extracts the code from "/key CODE", typed by a user who has no nickname yet. The form "key CODE" is
+// accepted too, because a line with a space cannot be mistaken for a nickname.
 func ParseKeyCode(line string) (keycode.Code, bool) {
 	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsSpace) {
 		return "", false

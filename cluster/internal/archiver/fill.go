@@ -92,7 +92,8 @@ func (f *backfiller) beginRound() {
 	}
 }
 
-// RunBackfill fills gaps and holes, checks the archive for damage, and compares it with the other nodes, until ctx is done.
+// RunBackfill fills gaps and holes, checks the archive for damage, and compares it with the other nodes, until ctx is
+// done.
 func (a *Archiver) RunBackfill(ctx context.Context, others Others) {
 	if a.store == nil {
 		return

@@ -444,8 +444,8 @@ func TestFailedReplacementOfOnlyKeyKeepsOperatorRights(t *testing.T) {
 	}
 }
 
-// The sshfront.AdminRequest.Changed callback must run only after a mutating command succeeds. A nil error is not a sufficient
-// condition, because `admin watch` also returns nil when the operator who runs it loses access.
+// The sshfront.AdminRequest.Changed callback must run only after a mutating command succeeds. A nil error is not a
+// sufficient condition, because `admin watch` also returns nil when the operator who runs it loses access.
 func TestChangeCallbackRunsOnlyAfterSuccessfulMutation(t *testing.T) {
 	for line, want := range map[string]bool{"team sync - --yes": true, "nick release nobody": false, "allow list": false} {
 		got := false

@@ -18,7 +18,8 @@ type Nick struct {
 	Owner id.Identity
 }
 
-// OnlineNicks returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all nicknames.
+// OnlineNicks returns the nicknames that are in use and pass the filter, sorted by key. A nil filter accepts all
+// nicknames.
 func OnlineNicks(view View, filter func(*fsm.State, Nick) bool) (all []Nick) {
 	for group := range lease.Groups {
 		view(func(st *fsm.State) {

@@ -37,9 +37,9 @@ type CertificateFault struct {
 	Fields []any // the certificate's CertificateLogFields
 }
 
-// ResolveCertificate returns the pair that a certificate logs in as. If the pair is zero, the certificate counts as its inner key,
-// which the state knows by the fingerprint inner. The fault then says why, unless the inner key is an admitted user's.
-// user is the SSH user name. The caller must verify that the client has the private key.
+// ResolveCertificate returns the pair that a certificate logs in as. If the pair is zero, the certificate counts as its
+// inner key, which the state knows by the fingerprint inner. The fault then says why, unless the inner key is an
+// admitted user's. user is the SSH user name. The caller must verify that the client has the private key.
 func ResolveCertificate(view func(func(*fsm.State)), cert *ssh.Certificate, inner id.Fingerprint, user string, now time.Time) (Pair, *CertificateFault) {
 	if cause := checkForm(cert); cause != nil {
 		return Pair{}, &CertificateFault{Cause: cause, Fields: CertificateLogFields(cert)}
@@ -90,8 +90,9 @@ func VouchesForInnerKey(view func(func(*fsm.State)), cert *ssh.Certificate, inne
 	return len(pairs) > 0 && checkValidity(cert, pairs[0].Principal, now) == nil
 }
 
-// PairNamedBy returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair is no
-// longer listed. It returns false if the inner key is an admitted user's, or if the pairs do not have exactly one owner.
+// PairNamedBy returns the pair that an operator means by a certificate, even if the certificate is invalid or the pair
+// is no longer listed. It returns false if the inner key is an admitted user's, or if the pairs do not have exactly one
+// owner.
 func PairNamedBy(st *fsm.State, cert *ssh.Certificate, inner id.Fingerprint) (id.Fingerprint, bool) {
 	pairs := keepListed(st, pairsOf(cert))
 	if len(pairs) == 0 {

@@ -13,8 +13,8 @@ import (
 	"moniker/fsm/id"
 )
 
-// PairFingerprint returns the fingerprint of a pair. It cannot be a key's fingerprint, because the hashed bytes begin with
-// a name that is not a key type. The state stores the result, so the encoding must never change.
+// PairFingerprint returns the fingerprint of a pair. It cannot be a key's fingerprint, because the hashed bytes begin
+// with a name that is not a key type. The state stores the result, so the encoding must never change.
 func PairFingerprint(authority ssh.PublicKey, principal string) id.Fingerprint {
 	sum := sha256.Sum256(ssh.Marshal(struct {
 		Prefix    string
@@ -47,8 +47,8 @@ func HasListedPair(st *fsm.State, who id.Identity) bool {
 	return slices.ContainsFunc(st.ListedKeysOf(who), func(key id.Fingerprint) bool { return IsListedPair(st, key) })
 }
 
-// ParsePairNote returns the principal and the authority's fingerprint in a result of PairNote. It returns false for the note of
-// an ordinary key.
+// ParsePairNote returns the principal and the authority's fingerprint in a result of PairNote. It returns false for the
+// note of an ordinary key.
 func ParsePairNote(note string) (principal, authority string, ok bool) {
 	m := notePattern.FindStringSubmatch(note)
 	if m == nil {

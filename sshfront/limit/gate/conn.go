@@ -13,8 +13,9 @@ import (
 	"moniker/sshfront/limit/scheduler"
 )
 
-// ErrUnexpectedProxyHeader is returned by Conn.Read if a PROXY header arrives instead of the client's version string. Without
-// this check, the SSH library would skip a version 1 header and the load balancer would be mistaken for the client.
+// ErrUnexpectedProxyHeader is returned by Conn.Read if a PROXY header arrives instead of the client's version string.
+// Without this check, the SSH library would skip a version 1 header and the load balancer would be mistaken for the
+// client.
 var ErrUnexpectedProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
 // maxSlotHoldTime is how long a connection may hold a handshake slot after the scheduler has woken the connection.

@@ -44,8 +44,8 @@ type ProxiedConn struct {
 	rest     []byte // buffered bytes that followed the header
 }
 
-// ReadProxyHeader reads the PROXY header from a connection, waiting until the connection's deadline. If the header has no TCP
-// client address, as in a health check, the load balancer counts as the client. Extra fields (TLVs) are ignored.
+// ReadProxyHeader reads the PROXY header from a connection, waiting until the connection's deadline. If the header has
+// no TCP client address, as in a health check, the load balancer counts as the client. Extra fields (TLVs) are ignored.
 func ReadProxyHeader(nc net.Conn) (*ProxiedConn, error) {
 	r := bufio.NewReaderSize(nc, 2*maxV1HeaderBytes)
 	from := r

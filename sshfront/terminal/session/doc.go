@@ -37,7 +37,6 @@
 //	base.go        holds shared state; phase.go has the lifecycle, inbox.go the wake-ups
 //
 // The components build on the packages timeline (renders events), queue (holds unsent input), screen, host and texts.
-// exports.go re-exports the parts of those packages that callers need.
 //
 // # Kinds of client
 //

@@ -31,8 +31,8 @@ type MentionSearch struct {
 	lookups, examined int
 }
 
-// OtherOwners lets a mention search distinguish users whose nicknames become equal once case and accents are removed, such
-// as José and Jose.
+// OtherOwners lets a mention search distinguish users whose nicknames become equal once case and accents are removed,
+// such as José and Jose.
 type OtherOwners interface {
 	// Own reports whether the given nickname is owned by another user, not by the user whose mentions are being
 	// searched for.

@@ -10,10 +10,10 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// CheckOwnedByCurrentUser returns an error if dir belongs to another OS user. The error includes a hint that shows how to rerun the
-// command as that user. The hint is built from the command parameter (the command line without the program name) and
-// the input parameter (the file to pipe to standard input, or ""). Open performs the same check, but does not know
-// the full command line.
+// CheckOwnedByCurrentUser returns an error if dir belongs to another OS user. The error includes a hint that shows how
+// to rerun the command as that user. The hint is built from the command parameter (the command line without the program
+// name) and the input parameter (the file to pipe to standard input, or ""). Open performs the same check, but does not
+// know the full command line.
 //
 // The owner of a data directory is the user who last wrote node.json. If that file does not exist, the directory's
 // own ownership applies. Root may not use another user's data directory, because the owner could not access files
