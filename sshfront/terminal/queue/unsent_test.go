@@ -110,6 +110,7 @@ func TestDraftIsNotSubmittedAsNicknameAtNicknamePrompt(t *testing.T) {
 		alice.WaitForText("Another nickname [alice2]: draft")
 		alice.Type("\r")
 		alice.WaitForText("was not taken as a nickname")
+		synctest.Wait() // Until the client's receipt for the question arrives, an Enter counts as typed before it.
 		alice.Type("\r")
 		s := alice.WaitForText("#lobby alice2> draft")
 		if strings.Contains(s, "alice2> one") {
