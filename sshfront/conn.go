@@ -90,7 +90,7 @@ type conn struct {
 func (c *conn) newClient() *host.Client {
 	client := c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr())
 	client.Bare, client.CameDuringStart = c.bareKey, c.cameDuringStart
-	host.SetCertificate(client, c.certifiedKey, c.certificateFault)
+	client.SetCertificate(c.certifiedKey, c.certificateFault)
 	return client
 }
 

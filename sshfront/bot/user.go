@@ -10,7 +10,6 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/slash"
@@ -109,7 +108,7 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 // testPush implements /notify test. If the user has push off, it succeeds and explains why nothing is sent.
 func (j *requestJob) testPush() (requestPlan, error) {
 	client := j.user.Client()
-	test := host.PushTest(client, client.Lang())
+	test := client.PushTest(client.Lang())
 	if test == nil {
 		text := texts.PushOff(client.Lang())
 		if j.host.PushURL == "" {

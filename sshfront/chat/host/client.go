@@ -52,7 +52,7 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 
 // SetCertificate records the key inside the certificate with which the client has logged in through an authority, or
 // else why its certificate did not admit it. Refusals name the fault.
-func SetCertificate(c *Client, certifiedKey id.Fingerprint, fault *pubkey.CertificateFault) {
+func (c *Client) SetCertificate(certifiedKey id.Fingerprint, fault *pubkey.CertificateFault) {
 	c.certifiedKey, c.certificateFault = certifiedKey, fault
 }
 

@@ -36,7 +36,7 @@ func (h *Host) Pusher() *push.Pusher { return h.pusher }
 
 // PushTest returns a function that sends the client's user a test push, waits for the ntfy server and describes the
 // result. Any goroutine may call the function. PushTest returns nil if the user has push off.
-func PushTest(c *Client, l lang.Lang) func(context.Context) (text string, ok bool) {
+func (c *Client) PushTest(l lang.Lang) func(context.Context) (text string, ok bool) {
 	h := c.host
 	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(c.who) })
 	if prefs.Get(profile.Push) == profile.Off {

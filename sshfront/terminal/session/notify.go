@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 
-	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/push"
 	"moniker/sshfront/chat/pushtopic"
 	"moniker/sshfront/chat/texts"
@@ -26,7 +25,7 @@ func (b *base) showPushQRCode() {
 // tests only push. A person can go on typing while the ntfy server is asked. The next line of a program waits, so that
 // the result is printed before the session ends.
 func (b *base) testNotifications(l slash.Line) {
-	testPush := host.PushTest(b.client, b.screen.Prefs.Lang)
+	testPush := b.client.PushTest(b.screen.Prefs.Lang)
 	wantsDesktop := b.screen.NotificationsEnabled() || !b.kind.IsTerminal()
 	if testPush == nil || (wantsDesktop && b.screen.CanNotify()) {
 		b.screen.SendTestNotifications()
