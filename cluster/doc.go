@@ -90,5 +90,5 @@
 // On n2, the answer to command 9 completes bob's post. Each session reads the feed from its own cursor and writes the
 // message to its client. If n3 fails before the commit, n2 resends command 9 to the next leader.
 //
-// docs/design.md and docs/membership.md explain the design decisions. docs/raft.md lists the pitfalls of Raft.
+// docs/design.md explains the design decisions. docs/raft.md lists the pitfalls of Raft.
 package cluster

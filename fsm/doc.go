@@ -13,7 +13,7 @@
 //     for a grace period.
 //   - Expiry. [Tick] ends the leases and grace periods that are over in cluster time.
 //
-// docs/nickname.md traces each of these steps from the terminal to this package.
+// docs/design.md traces each of these steps from the terminal to this package.
 //
 // # Invariants
 //

@@ -18,7 +18,7 @@ import (
 //	release  Release at once, Detach after a grace period
 //	expiry   Tick
 //
-// docs/nickname.md traces each stage through the other layers.
+// docs/design.md traces each stage through the other layers.
 
 // Attach claims a nickname for a new session. A free nickname is granted with a new fencing token. If the identity
 // already owns the nickname, the session is added to it and the token does not change.
