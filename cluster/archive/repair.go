@@ -138,7 +138,7 @@ func (v *readTx) placeByHash(placeHash int64) string {
 // rewriteFile replaces the file with a new file that contains all readable records.
 func (d *DB) rewriteFile(ctx context.Context) error {
 	if size := d.fileSize(); d.lacksFreeSpace(size) { // a copy that fills the disk would stop raft
-		return fmt.Errorf(`%w: a copy of the damaged file needs %d MB, and erasing messages does not help; see "A damaged archive" in repairs.md`,
+		return fmt.Errorf(`%w: a copy of the damaged file needs %d MB, and erasing messages does not help; see "A damaged archive" in troubleshooting.md`,
 			errDiskFull, size/1e6+1)
 	}
 	if d.raw.db == nil { // an earlier call has replaced the file, and could not open the new one

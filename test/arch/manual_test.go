@@ -3,14 +3,57 @@ package arch
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
-func TestOnlyChangelogNamesOldReleasesAndFeatureLevels(t *testing.T) {
-	oldVersion := regexp.MustCompile(`[^.\d]0\.[1-6]\.0\b|(?i:level)(\]\(\S+\))?\s\d`)
+func TestOnlyChangelogNamesReleasesAndFeatureLevels(t *testing.T) {
+	version := regexp.MustCompile(`[^.\d]0\.[1-9]\d*\.0\b|(?i:level)(\]\(\S+\))?\s\d`)
 	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
-		if found := oldVersion.FindString(text); found != "" && page != "docs/CHANGELOG.md" {
+		if found := version.FindString(text); found != "" && page != "docs/CHANGELOG.md" {
 			t.Errorf("%s has %q, which belongs in docs/CHANGELOG.md", page, found)
 		}
+	}
+}
+
+// A limit stands where the reader must plan for it. A section of limits would collect those that nobody needs.
+func TestNoPageHasSectionOfLimits(t *testing.T) {
+	section := regexp.MustCompile(`(?m)^#+ (Limits|限制)$`)
+	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
+		if section.MatchString(text) {
+			t.Errorf("%s has a section of limits", page)
+		}
+	}
+}
+
+func TestEachReleaseInChangelogHasStepsAndThenFeatures(t *testing.T) {
+	changelog := loadDocIndex(t, os.DirFS("../.."), nil).pages["docs/CHANGELOG.md"]
+	releases := strings.Split(changelog, "\n## ")[1:]
+	part := regexp.MustCompile(`(?m)^### .*`)
+	for _, release := range releases[:len(releases)-1] { // nobody upgrades to the first release
+		name, _, _ := strings.Cut(release, "\n")
+		got := part.FindAllString(release, -1)
+		if want := []string{"### Before you upgrade", "### Features"}; !slices.Equal(got, want) {
+			t.Errorf("%s has the headings %q, want %q", name, got, want)
+		}
+	}
+}
+
+// Errors and the status quote headings of the manual, as in: see "A disk fills" in troubleshooting.md.
+func TestProgramQuotesOnlyExistingHeadings(t *testing.T) {
+	pages := loadDocIndex(t, os.DirFS("../.."), nil).pages
+	quote := regexp.MustCompile(`"([A-Z][\w ]+)" in (?:docs/)?([a-z]+\.md)`)
+	quotes := 0
+	for _, f := range repoFiles(t) {
+		for _, m := range quote.FindAllStringSubmatch(f.text, -1) {
+			quotes++
+			if !strings.Contains(pages["docs/"+m[2]], "# "+m[1]+"\n") {
+				t.Errorf("%s refers to %s, which does not exist", f.path, m[0])
+			}
+		}
+	}
+	if quotes == 0 {
+		t.Error("no file quotes a heading")
 	}
 }

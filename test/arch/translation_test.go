@@ -55,7 +55,7 @@ func diffTranslation(page, translation string) (all []string) {
 
 func TestChineseManualMatchesEnglishManual(t *testing.T) {
 	m := loadDocIndex(t, os.DirFS("../.."), nil)
-	for _, topic := range []string{"chat", "commands", "unread", "push", "search", "rooms", "connect", "scripts"} {
+	for _, topic := range []string{"chat", "calls", "connect", "commands"} {
 		page, translation := "docs/"+topic+".md", "docs/"+topic+".zh.md"
 		if m.pages[page] == "" {
 			t.Errorf("%s is not among the pages", page)

@@ -92,20 +92,6 @@
 // That program is this benchmark, which contains moniker.
 // moniker syncs each message to disk before it delivers the message, whereas ssh-chat writes nothing to disk.
 //
-// # Extrapolation
-//
-// docs/benchmarks.md estimates the CPU for 100,000 users on nine nodes as the sum of four costs:
-//
-//   - An idle terminal costs the difference in the last node's idle CPU between 3 and 9 nodes in "scale", divided by
-//     the difference in its terminals. Each node has 11,100 terminals.
-//   - A delivery costs as much as in a room of 500 users. Each node makes 5,600 deliveries a second.
-//   - A message costs what it adds on 9 nodes in "scale", less its deliveries. There are 1,000 messages a second. This
-//     cost is the largest and the least certain, because more messages share an fsync at a higher rate.
-//   - Heartbeats and renewals cost the idle CPU on 9 nodes, less that of the terminals.
-//
-// The memory is that of the sessions, plus two states during a snapshot. The throughput scenarios have no readers, so
-// they do not show whether one core can apply the 50,000 read positions a second that this load can move.
-//
 // # Profiling
 //
 // Read the files of -profile with "go tool pprof -top -cum". To judge a change to a hot path, run this command before

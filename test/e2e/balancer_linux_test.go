@@ -14,7 +14,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-// loadBalancedCluster reproduces the three-machine setup in docs/deploy.md, with the first machine down. The other
+// loadBalancedCluster reproduces the three-machine setup in docs/containers.md, with the first machine down. The other
 // two nodes listen on 127.0.0.2 and 127.0.0.3, and trust PROXY headers from 127.0.0.1.
 type loadBalancedCluster struct {
 	*demoCluster
@@ -38,11 +38,11 @@ func startLoadBalancedCluster(t *testing.T) *loadBalancedCluster {
 	return b
 }
 
-// startHAProxy runs HAProxy on host with the configuration from docs/deploy.md. changes holds pairs of old and new
+// startHAProxy runs HAProxy on host with the configuration from docs/containers.md. changes holds pairs of old and new
 // strings to replace in the configuration.
 func (b *loadBalancedCluster) startHAProxy(t *testing.T, host string, changes ...string) {
 	t.Helper()
-	page, _ := os.ReadFile(filepath.Join("..", "..", "docs", "deploy.md"))
+	page, _ := os.ReadFile(filepath.Join("..", "..", "docs", "containers.md"))
 	block := regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(page)
 	if block == nil {
 		t.Fatal("the manual has no configuration for HAProxy")

@@ -10,9 +10,9 @@
 // at a time. The fault tests then run in parallel, because they mostly wait for leases and keepalives. The tests that
 // start their own demo cluster run alongside the fault tests, three at a time.
 //
-// TestFirstExampleOfEveryPageWorks sets up a cluster as docs/install.md says, and runs the first example of each page
-// of the manual against it. Other tests also read their commands and configuration files from the manual. The
-// outage*_test.go files play docs/outage.md: a day on which the phones ring, a day on which they do not, and the drill.
+// TestFirstExampleOfEveryPageWorks sets up a cluster as the manual says, and runs the first example of each page
+// against it. Other tests also read their commands and configuration files from the manual. The
+// outage*_test.go files play docs/calls.md: a day on which the phones ring, a day on which they do not, and the drill.
 // Their colleagues find and trust the nodes only through the output of `admin card`.
 //
 // The demo admits any key, and the other rigs call AllowAnyKey. The tests of the manual and of stranger_test.go leave

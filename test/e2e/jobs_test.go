@@ -52,8 +52,7 @@ func publicServerScript(t *testing.T) string {
 }
 
 func offSiteScripts(t *testing.T) (createKey, job, verify string) {
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/backup.md"), "\n### Off site\n")
-	createKey, section = cutFirstExample(section)
+	createKey, section := cutFirstExample(installSection(t, "Keep backups off site"))
 	job, section = cutFirstExample(section)
 	verify, _ = cutFirstExample(section)
 	return createKey, job, verify
@@ -61,8 +60,7 @@ func offSiteScripts(t *testing.T) (createKey, job, verify string) {
 
 // withoutJobScripts removes the scripts that the tests in this file run from the text of the manual.
 func withoutJobScripts(t *testing.T, manual string) string {
-	createKey, job, verify := offSiteScripts(t)
-	return strings.NewReplacer(forgeScript(t), "", publicServerScript(t), "", createKey, "", job, "", verify, "").Replace(manual)
+	return strings.NewReplacer(forgeScript(t), "", publicServerScript(t), "").Replace(manual)
 }
 
 // replaceInScript replaces a placeholder. It fails the test if the script lacks it, because the script could then
@@ -105,7 +103,8 @@ func TestExpertGetsInForOneNightWithoutTheTeamFile(t *testing.T) {
 	before := job.run(listAccess).Want(t, exitOK).Out
 	assertRefused(t, job.node, "vera-laptop")
 
-	script, _ := cutFirstExample(readSection(t, "docs/outage.md", "Let in an outside expert"))
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/calls.md"), "\n### Let in an outside expert\n")
+	script, _ := cutFirstExample(section)
 	job.run(replaceInScript(t, script, "FINGERPRINT", ssh.FingerprintSHA256(rig.Key("vera-laptop").PublicKey()))).Want(t, exitOK, "4 users with 5 keys")
 	assertAdmitted(t, job.node, "vera-laptop")
 	assertAdmitted(t, job.node, "alice-phone")

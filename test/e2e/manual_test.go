@@ -8,31 +8,24 @@ import (
 )
 
 // firstExamples says where the first example of each page for users and operators runs, and what it must print. The
-// first examples of install.md and deploy.md build the program, so .ci/package runs them.
+// first example of install.md builds the package, so .ci/package runs it. outage_test.go plays calls.md.
 var firstExamples = []struct {
 	page, host, output string
 	quitKeys           string // the keys that end an example that keeps running
 	newKey             string // the nickname and the file of a key that the example creates, and that an operator must list
 }{
-	{page: "unread", host: "laptop", output: "the disk is full"},
-	{page: "search", host: "laptop", output: "the disk is full"},
 	{page: "chat", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
 	{page: "commands", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
 	{page: "connect", host: "laptop", output: "#lobby alice>", quitKeys: "/quit\r"},
-	{page: "rooms", host: "laptop", output: "#lobby"},
 	{page: "scripts", host: "laptop", output: "Build 214 is done"},
 	{page: "bots", host: "laptop", output: `"text":"The build is green."`, newKey: "builds bot.key.pub"},
 	{page: "irc", host: "laptop", output: "Connect your IRC client", quitKeys: "\x03"},
 	{page: "webhooks", host: "laptop", output: "Listening on", quitKeys: "\x03", newKey: "alerts alerts.key.pub"},
 	{page: "access", host: "chat1", output: "alice"},
-	{page: "outage", host: "chat1", output: "Without push"},
 	{page: "nodes", host: "chat1", output: "chat3"},
-	{page: "keys", host: "chat1", output: "SHA256:"},
 	{page: "retention", host: "chat1", output: "retention.age"},
 	{page: "backup", host: "chat1", output: "The backup is complete"},
 	{page: "troubleshooting", host: "chat1", output: "3 of 3 voters up"},
-	{page: "monitoring", host: "chat1", output: "3 of 3 voters up"},
-	{page: "repairs", host: "chat1", output: "is complete"},
 	{page: "upgrade", host: "chat1", output: "RELEASE"},
 	{page: "reference", host: "chat1", output: "lease.grace"},
 }
@@ -41,7 +34,7 @@ var firstExamples = []struct {
 func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 	hosts := setUpClusterByManual(t)
 	hosts["laptop"].run("ssh -p 2222 alice@chat1", "hello\n").Want(t, exitOK)
-	hosts["chat2"].run("ssh -p 2222 bob@chat1 send lobby @alice the disk is full", "").Want(t, exitOK)
+	hosts["chat2"].run("ssh -p 2222 bob@chat1 send lobby hello", "").Want(t, exitOK)
 	for _, example := range firstExamples {
 		t.Run(example.page, func(t *testing.T) {
 			host := hosts[example.host]
@@ -63,6 +56,13 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 			}
 		})
 	}
+	t.Run("a team and its cards", func(t *testing.T) {
+		for heading, output := range map[string]string{"Admit the team": "bob", "Hand out cards": "Without push"} {
+			script := strings.Join(shellLines(installSection(t, heading)), "\n")
+			hosts["chat1"].writeFile("example", withoutSudo(script))
+			hosts["chat1"].run("sh -e example", "").Want(t, exitOK, output)
+		}
+	})
 	t.Run("calls of a script", func(t *testing.T) {
 		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)
 		hosts["chat2"].run("ssh -p 2222 bob@chat1 join ops", "").Want(t, exitOK)
@@ -88,7 +88,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 	})
 }
 
-// setUpClusterByManual starts one server and grows it to three nodes, with the commands of docs/install.md. It returns
+// setUpClusterByManual starts one server and grows it to three nodes, with the commands of the manual. It returns
 // the three machines and a laptop, by name. alice has the keys of chat1 and the laptop, and bob has the key of chat2.
 func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 	t.Helper()
@@ -113,6 +113,9 @@ func startNodesByManual(t *testing.T, hosts map[string]*namedHost) map[string]*r
 	node.Out.Await(t, " is ready")
 	return map[string]*rig.Process{"chat1": node, "chat2": others[0], "chat3": others[1]}
 }
+
+// withoutSudo adapts commands for the package to a node that the test's own user runs.
+func withoutSudo(script string) string { return strings.ReplaceAll(script, "sudo ", "") }
 
 // cutFirstExample returns the content of a page's first sh block, and the text after that block.
 func cutFirstExample(page string) (script, rest string) {

@@ -36,7 +36,7 @@ func readRepoFile(t *testing.T, name string) string {
 func startPrometheus(t *testing.T, d *demoCluster, targets []string) prometheus {
 	t.Helper()
 	rig.RequireTools(t, "prometheus")
-	_, config, _ := strings.Cut(readRepoFile(t, "docs/monitoring.md"), "```yaml\nrule_files")
+	_, config, _ := strings.Cut(readRepoFile(t, "docs/install.md"), "```yaml\nrule_files")
 	config, _, _ = strings.Cut(config, "```")
 	config = strings.NewReplacer("15s", "1s", "chat1:7202", targets[0], "chat2:7202", targets[1], "chat3:7202", targets[2]).Replace(config)
 	for name, text := range map[string]string{

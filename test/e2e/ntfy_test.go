@@ -35,7 +35,7 @@ func requireNtfy(t *testing.T, otherTools ...string) {
 // readNtfySteps returns the manual's server.yml and its script that writes the file "token".
 func readNtfySteps(t *testing.T, dir string) (config, setup string) {
 	t.Helper()
-	section := readRepoFile(t, "docs/push-setup.md")
+	section := installSection(t, "Set up ntfy")
 	setup, _ = cutFirstExample(section)
 	_, config, _ = strings.Cut(section, "```yaml\n")
 	config, _, _ = strings.Cut(config, "```")

@@ -11,17 +11,12 @@ import (
 	"moniker/test/support/rig"
 )
 
-// shortDrillWait replaces the 15 minutes of the page in the one run that waits in vain. The other colleagues must
+// shortDrillWait replaces the 15 minutes of the script in the one run that waits in vain. The other colleagues must
 // answer within it.
 const shortDrillWait = 15 * time.Second * slower
 
-// releasedDrill has the examples under "A drill" in the manual of 0.7.0, which teams have installed as cron jobs.
-const releasedDrill = `Match user drill
-  IdentityFile ~/.ssh/drill
-  IdentitiesOnly yes
-moniker admin bot add drill
-echo /set push on | ssh -T drill@chat1
-#!/bin/sh
+// releasedDrill is the script from the manual of 0.7.0, which teams have installed as a cron job.
+const releasedDrill = `#!/bin/sh
 status=0
 for node in chat1 chat2 chat3; do
   echo /notify test | ssh -T drill@$node >/dev/null || { echo "$node: the push test failed"; status=1; }
@@ -31,20 +26,7 @@ ssh -n drill@chat1 rollcall --wait 15m lobby "$id" || status=1
 exit $status
 `
 
-// The test below runs today's page. It also covers the released drill as long as both are the same.
-func TestDrillOfManualIsTheReleasedOne(t *testing.T) {
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/outage.md"), "### A drill")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var drill strings.Builder
-	for _, example := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1) {
-		drill.WriteString(example[1])
-	}
-	if drill.String() != releasedDrill {
-		t.Errorf("the drill has changed, so the released one needs a run of its own:\n%s", &drill)
-	}
-}
-
-// TestDrillOfManualWithNtfy runs the drill of docs/outage.md once to success, and once for each cause of a failure. The
+// TestDrillOfManualWithNtfy runs the drill of docs/install.md once to success, and once for each cause of a failure. The
 // runs share a cluster and depend on their order.
 func TestDrillOfManualWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t)
@@ -77,16 +59,22 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 
 	t.Log("A colleague does not answer.")
 	d.resetTestPushLimits()
-	run = d.startDrill(strings.Replace(script, "--wait 15m", "--wait "+shortDrillWait.String(), 1)) // Only this run differs from the page.
+	run = d.startDrill(strings.Replace(script, "--wait 15m", "--wait "+shortDrillWait.String(), 1)) // Only this run differs from the packaged script.
 	d.answerDrill(run, 2, slices.DeleteFunc(d.colleagues(), func(user string) bool { return user == "kim" }))
 	d.checkDrillResult(run, exitRefused, `^11 of 12 have answered .*\nMissing: kim\.\n$`)
+
+	t.Log("All answer the drill of the previous release.")
+	d.resetTestPushLimits()
+	run = d.startDrill(releasedDrill)
+	d.answerDrill(run, 3, everybody)
+	d.checkDrillResult(run, exitOK, `^12 of 12 have answered`)
 
 	t.Log("A follower has a bad token. All answer.")
 	d.hosts["chat2"].writeFile("token", madeUpPushToken)
 	d.resetTestPushLimits() // The restart also reads the token.
 	d.mustRun("chat1", "moniker admin node lead chat1")
 	run = d.startDrill(script)
-	d.answerDrill(run, 3, everybody)
+	d.answerDrill(run, 4, everybody)
 	d.checkDrillResult(run, exitRefused, `^chat2: the push test failed\n12 of 12 have answered .*\n$`)
 	run.Err.Await(t, "HTTP 401")
 }
@@ -99,26 +87,28 @@ func (d outageDay) resetTestPushLimits() {
 	}
 }
 
-// setUpDrill creates the drill's account as the page says, and returns the page's script. The page's two commands need
+// setUpDrill creates the drill's account as the page says, and returns the packaged script. The page's two commands need
 // one machine with a node, the key and the card, which is chat3.
 func (d outageDay) setUpDrill() (script string) {
 	d.installCard("chat3")
-	_, block, _ := strings.Cut(d.page, "Match user drill\n")
+	section := installSection(d.T, "Hold a drill")
+	_, block, _ := strings.Cut(section, "Match user drill\n")
 	block, _, _ = strings.Cut(block, "```")
 	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("chat3", "cat .ssh/config").Out+"Match user drill\n"+block)
-	key := d.mustRun("chat3", "ssh-keygen -q -t ed25519 -N '' -f .ssh/drill; cat .ssh/drill.pub").Out
+	d.mustRun("chat3", mustFindInOutput(d.T, section, "ssh-keygen [^`]+"))
+	key := d.mustRun("chat3", "cat .ssh/drill.pub").Out
 	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")
-	setup, rest := d.example("### A drill")
-	d.mustRun("chat3", setup)
-	script, _ = cutFirstExample(rest)
-	return script
+	setup, _ := cutFirstExample(section)
+	d.mustRun("chat3", withoutSudo(setup))
+	return readRepoFile(d.T, "cmd/moniker/package/drill.sh")
 }
 
-// startDrill runs a script as cron does: without a terminal, input or the user's environment.
+// startDrill runs a script with the page's command, as cron does: without a terminal, input or the user's environment.
 func (d outageDay) startDrill(script string) *rig.Process {
 	h := d.hosts["chat3"]
-	h.writeFile("drill", script)
-	return h.demo.launch(d.T, h.shellCommandLine(`setsid -w env -i HOME="$HOME" PATH="$PATH" sh drill </dev/null`)...)
+	h.writeFile("drill.sh", script)
+	command := mustFindInOutput(d.T, installSection(d.T, "Hold a drill"), `sh drill\.sh .*`)
+	return h.demo.launch(d.T, h.shellCommandLine(`setsid -w env -i HOME="$HOME" PATH="$PATH" `+command+" </dev/null")...)
 }
 
 // answerDrill waits until #lobby has the given number of calls, and lets the users answer. The drill must still be

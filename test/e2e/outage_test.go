@@ -19,7 +19,7 @@ const (
 
 var outageNodes = []string{"chat1", "chat2", "chat3"}
 
-// outageDay plays docs/outage.md with 12 colleagues, who share one laptop. alice calls, bob runs moniker chat, dave has
+// outageDay plays docs/calls.md with 12 colleagues, who share one laptop. alice calls, bob runs moniker chat, dave has
 // replaced his key, and lena has never logged in.
 type outageDay struct {
 	*testing.T
@@ -35,7 +35,7 @@ type outageDay struct {
 func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
 	requireNtfy(t, "curl")
 	d := outageDay{
-		T: t, hosts: map[string]*namedHost{}, page: readRepoFile(t, "docs/outage.md"), phones: map[string]*rig.Output{},
+		T: t, hosts: map[string]*namedHost{}, page: readRepoFile(t, "docs/calls.md"), phones: map[string]*rig.Output{},
 		plain: strings.Fields("alice bob carol dave erin kim"), certified: strings.Fields("frank gina hugo ines jon lena"),
 	}
 	for _, h := range newNamedHosts(t, "chat1", "chat2", "chat3", "laptop", "ntfy") {
@@ -47,14 +47,14 @@ func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
 	}
 	d.nodes = startNodesByManual(t, d.hosts)
 	d.setUpTeam()
-	printCard, _ := d.example("### A card for each colleague")
-	d.card = d.hosts["chat2"].printCard("env MONIKER_DIR=data " + printCard)
+	printCard, _ := cutFirstExample(installSection(t, "Hand out cards"))
+	d.card = d.hosts["chat2"].printCard("env MONIKER_DIR=data " + withoutSudo(printCard))
 	return d
 }
 
 func TestDayOfOutageWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t)
-	d.runExample("# When all else is down", "").Want(t, exitOK, "renew", "12 members. Without push: 4. Locked out if single sign-on fails: 6.")
+	d.mustRun("chat2", "moniker admin team list").Want(t, exitOK, "renew", "12 members. Without push: 4. Locked out if single sign-on fails: 6.")
 	d.addJob()
 	for _, user := range []string{"erin", "hugo"} {
 		d.hosts["laptop"].run(loginLine("ssh -p 2222", user, "chat2"), "/ignore alice\n").Want(t, exitOK)
@@ -116,9 +116,9 @@ func (d outageDay) killLeader() {
 	stopNode(d.T, d.nodes["chat1"], syscall.SIGKILL)
 }
 
-// restartNode starts a stopped node with its command from docs/install.md.
+// restartNode starts a stopped node with its command from the manual.
 func (d outageDay) restartNode(name string) {
-	grow := shellLines(installSection(d.T, "Grow to three nodes"))
+	grow := growCommands(d.T)
 	line := grow[2]
 	if name == "chat1" {
 		line = grow[1]
@@ -154,13 +154,6 @@ func (d outageDay) mustRun(host, script string) rig.Result {
 	d.Helper()
 	d.hosts[host].writeFile("script", "test ! -d data || export MONIKER_DIR=data\n"+script)
 	return d.hosts[host].run("sh -e script", "").Want(d.T, exitOK)
-}
-
-// runExample runs the first example under a heading on a node. userAndKey replaces the example's colleague.
-func (d outageDay) runExample(heading, userAndKey string) rig.Result {
-	d.Helper()
-	script, _ := d.example(heading)
-	return d.mustRun("chat2", strings.ReplaceAll(script, "frank FINGERPRINT", userAndKey))
 }
 
 func loginLine(client, user, node string) string {
@@ -255,7 +248,8 @@ func (d outageDay) letEverybodyIn() {
 		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, notAllowlistedText)
 		line := user + " " + mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`)
 		d.mustRun("chat2", "echo "+line+" >> team")
-		d.runExample("## Let in a colleague", line)
+		addKey, _ := d.example("## Let in a colleague")
+		d.mustRun("chat2", strings.ReplaceAll(addKey, "frank FINGERPRINT", line))
 		laptop.run(loginLine("ssh", user, "chat2")+" who", "").Want(d.T, exitOK)
 	}
 	d.mustRun("chat2", "moniker admin team sync team") // as a cron job would

@@ -1,9 +1,6 @@
 package e2e
 
 import (
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,8 +8,8 @@ import (
 	"moniker/test/support/rig"
 )
 
-// This test checks read positions with the real binary and OpenSSH, and runs the push notification script from
-// docs/scripts.md. The detailed rules are tested in sshfront.
+// This test checks read positions with the real binary and OpenSSH, and runs a script that forwards mentions.
+// The detailed rules are tested in sshfront.
 func TestReadPositionSyncAndPushNotificationsWorkEndToEnd(t *testing.T) {
 	d := startDemo(t)
 	d.runSSH(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitOK)
@@ -49,20 +46,20 @@ func TestReadPositionSyncAndPushNotificationsWorkEndToEnd(t *testing.T) {
 	d.kill(t, "n2", syscall.SIGKILL) // The script exits when the last node in its list is killed.
 }
 
-// pushNotificationScript returns the script from docs/scripts.md, changed to try n1 and n2 once each. Its curl is
-// replaced by a stub that prints the message.
+// pushNotificationScript returns a script that forwards bob's mentions, as the manual of 0.7.0 has it. It tries n1 and
+// n2 once each, and its curl is a stub that prints the message.
 func pushNotificationScript(t *testing.T, d *demoCluster) string {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "scripts.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	script := regexp.MustCompile("(?s)touch last-id\n.*?```").Find(page)
-	if script == nil {
-		t.Fatal("the page has no script for a phone")
-	}
 	return `cd '` + t.TempDir() + `'
 ssh() { command ssh -F '` + d.path("ssh_config") + `' "$@"; }
 curl() { printf '%s\n' "$3"; }
-sleep() { :; }
-` + strings.NewReplacer("```", "", "while :", "for round in 1", "chat1 chat2 chat3", "n1 n2", "-p 2222 ", "").Replace(string(script))
+touch last-id
+for node in n1 n2; do
+  ssh -n -o ServerAliveInterval=5 -o ConnectTimeout=5 -o StrictHostKeyChecking=accept-new \
+    bob@$node mentions -f --after=$(cat last-id) | while read -r id day time text; do
+    text=$(printf %.3000s "$text" | iconv -c -f UTF-8 -t UTF-8)
+    curl -fsS --data-raw "$text" https://ntfy.example.org/TOPIC
+    echo $id > last-id
+  done
+done
+`
 }

@@ -93,8 +93,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 			t.Errorf("%s: there is no such program", l)
 		}
 		return "bench"
-		// .ci/package tests building and installing the package.
-	case l == "cmd/moniker/package/build dist linux/amd64", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "):
+	case strings.HasPrefix(l, "sudo systemctl "): // .ci/package tests the service.
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
@@ -213,23 +212,16 @@ func (c *readmeCluster) run(t *testing.T, line string) {
 // readDocs returns the text of the README and of the manuals for users and for operators.
 func readDocs(t *testing.T) string {
 	t.Helper()
-	all := readRepoFile(t, "README.md")
-	all += strings.NewReplacer( // TestOneServerGrowsToThree runs these sections
-		installSection(t, "One server"), "", installSection(t, "Grow to three nodes"), "",
-	).Replace(readRepoFile(t, "docs/install.md"))
+	// Other tests run the sections of install.md that need the package or ntfy, and those that start with one server.
+	all := readRepoFile(t, "README.md") + installSection(t, "Three nodes without the package")
 	for _, topic := range []string{
-		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "repairs", "monitoring", "upgrade",
-		"chat", "unread", "search", "rooms", "connect", "scripts",
+		"reference", "troubleshooting", "access", "nodes", "retention", "backup", "upgrade", "chat", "connect", "scripts",
 	} {
 		_, rest := cutFirstExample(readRepoFile(t, "docs/"+topic+".md")) // TestFirstExampleOfEveryPageWorks runs the example
 		all += rest
 	}
-	// Skip the earlier sections of deploy.md, which need the package.
-	_, balancers, found := strings.Cut(readRepoFile(t, "docs/deploy.md"), "\n## Load balancers\n")
-	if !found {
-		t.Fatal("docs/deploy.md has no section about load balancers")
-	}
-	return all + balancers
+	all = strings.Replace(all, readSection(t, "docs/nodes.md", "Grow to three nodes"), "", 1)
+	return all + readSection(t, "docs/containers.md", "Load balancers")
 }
 
 // backupRunbook returns the two commands with which docs/backup.md takes and verifies a backup.

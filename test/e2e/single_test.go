@@ -18,6 +18,12 @@ func installSection(t *testing.T, heading string) string {
 	return readSection(t, "docs/install.md", heading)
 }
 
+// growCommands returns the commands with which docs/nodes.md grows one server to three nodes.
+func growCommands(t *testing.T) []string {
+	t.Helper()
+	return shellLines(readSection(t, "docs/nodes.md", "Grow to three nodes"))
+}
+
 // namedHost is a machine with its own host name and home directory, so that documented commands can run on it
 // unmodified.
 type namedHost struct {
@@ -160,7 +166,7 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 // returns the new process when that has printed awaited.
 func restartWithPeers(t *testing.T, node *rig.Process, first *namedHost, awaited string) *rig.Process {
 	t.Helper()
-	grow := shellLines(installSection(t, "Grow to three nodes"))
+	grow := growCommands(t)
 	first.run(grow[0], "").Want(t, exitOK)
 	stopNode(t, node, syscall.SIGINT)
 	return first.start(grow[1], awaited)
@@ -169,7 +175,7 @@ func restartWithPeers(t *testing.T, node *rig.Process, first *namedHost, awaited
 // startOtherNodes follows the last two steps of "Grow to three nodes", and returns the processes of the others.
 func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) []*rig.Process {
 	t.Helper()
-	grow := shellLines(installSection(t, "Grow to three nodes"))
+	grow := growCommands(t)
 	var nodes []*rig.Process
 	for _, h := range others {
 		h.writeFile("secret", first.run("cat secret", "").Out)
@@ -187,7 +193,7 @@ func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) []*ri
 func TestOneServerGrowsToThree(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2", "chat3", "laptop")
 	first, laptop := hosts[0], hosts[3]
-	one, grow := shellLines(installSection(t, "One server")), shellLines(installSection(t, "Grow to three nodes"))
+	one, grow := shellLines(installSection(t, "One server")), growCommands(t)
 	if len(one) != 4 || len(grow) != 4 {
 		t.Fatalf("the page has other steps: %q, %q", one, grow)
 	}
@@ -219,7 +225,7 @@ func TestServerBehindNATSuggestsAdvertisePeerFlag(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "router")
 	server := hosts[0]
 	server.writeFile("hosts", hosts[1].machine.ip+" chat1 chat2 chat3\n")
-	grow := shellLines(installSection(t, "Grow to three nodes"))
+	grow := growCommands(t)
 	server.run(grow[0], "").Want(t, exitOK)
 	stopNode(t, server.start("moniker serve --init --init-wait 0", " is ready"), syscall.SIGINT)
 	short, _, _ := strings.Cut(grow[1], " --advertise-peer")

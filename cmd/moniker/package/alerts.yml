@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. monitoring.md has the scrape configuration.
+# Alert rules for Prometheus. install.md has the scrape configuration.
 # After a change, run: promtool test rules alerts_test.yml
 #
 # The name of the job must contain "moniker", and that of no other job may. Targets are one cluster
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: Prometheus has no target in a job with "moniker" in its name.
           description: The nodes are missing from service discovery, or the job has another name.
-          runbook: monitoring.md#prometheus
+          runbook: install.md#load-the-alert-rules
 
       - alert: MonikerNoMajority
         expr: max by (job, namespace, cluster) (2 * moniker_voters_up - moniker_voters) <= 0
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
           description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
-          runbook: repairs.md#split-brain
+          runbook: troubleshooting.md#split-brain
 
       # An id has appeared in the last hour, and another one of the last day is gone.
       - alert: MonikerClusterReplaced
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: A node of {{ or $labels.cluster $labels.namespace $labels.job }} does not reach {{ $value }} of the voters.
           description: moniker admin status on each node shows which. Start them, repair the network, or remove them.
-          runbook: nodes.md#nodes
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerNodeNotServing
         expr: moniker_standing != 0
@@ -127,7 +127,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} has detected another cluster, which may be a split brain.
           description: moniker admin status on that node shows where the other cluster is.
-          runbook: repairs.md#split-brain
+          runbook: troubleshooting.md#split-brain
 
       # A rolling restart changes the leader at most once for each node.
       - alert: MonikerLeaderFlapping
@@ -175,7 +175,7 @@ groups:
         annotations:
           summary: The archive of the node at {{ $labels.instance }} still lacks messages that another node may have.
           description: moniker admin status shows what it waits for. Keep the other nodes and their data directories until it is complete.
-          runbook: repairs.md#damage-and-gaps
+          runbook: troubleshooting.md#damage-and-gaps
 
       - alert: MonikerArchiveUnfillable
         expr: max by (job, namespace, cluster) (moniker_archive_unfillable_ranges) > 0
@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: The archive of {{ or $labels.cluster $labels.namespace $labels.job }} lacks messages that no node has.
           description: Take them from a backup with moniker admin archive fill, or give them up with moniker admin archive accept-loss.
-          runbook: repairs.md#damage-and-gaps
+          runbook: troubleshooting.md#damage-and-gaps
 
       - alert: MonikerMessagesLost
         expr: |
@@ -195,7 +195,7 @@ groups:
         annotations:
           summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} may be missing, and erased text may be back, because a loss was accepted.
           description: moniker admin status shows the period. Keep the earlier backups, because they may have them.
-          runbook: repairs.md#accept-a-loss
+          runbook: troubleshooting.md#accept-a-loss
 
       - alert: MonikerSnapshotsFail
         expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
@@ -317,7 +317,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} refuses connections, and no client logs in.
           description: Its log shows why. Behind a load balancer, check that --proxy-from has the balancer's address, and that it sends the PROXY header.
-          runbook: deploy.md#load-balancers
+          runbook: containers.md#load-balancers
 
       - alert: MonikerCodesGuessed
         expr: sum by (job, namespace, cluster) (increase(moniker_codes_wrong_total[30m])) > 20
@@ -326,4 +326,4 @@ groups:
         annotations:
           summary: Clients of {{ or $labels.cluster $labels.namespace $labels.job }} enter many wrong codes for /key add.
           description: A client may be guessing. Find it in the log, and ban it.
-          runbook: access.md#users-and-access
+          runbook: access.md#moderation

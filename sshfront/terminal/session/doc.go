@@ -58,6 +58,10 @@
 //
 // (1) Sent, if the script has ended its lines only with line feeds.
 //
+// Input that is piped into `ssh -tt` counts as a script. It may use only line feeds, up to 16 KiB, and is then sent at
+// its end. Each line is a message or command of its own. expect counts as a terminal, so it must wait for the prompt,
+// end each line with a carriage return, and pause for a second after /msg.
+//
 // # The path of a typed line
 //
 // keyboard.handleInput feeds the editor, and keyboard.handleEnter queues the line. lineRunner.runQueuedLines dequeues

@@ -23,7 +23,9 @@
 // note then follows the main text.
 //
 // The main text is the blocks, or else the text field, and then the attachments. All else follows it, because users
-// anchor filters on the main text.
+// anchor filters on the main text. That includes pretext, color and fields outside an attachment. Icons, timestamps,
+// author_link, the options of menus and buttons without a URL are ignored. An attachment's fallback is shown only if it
+// has no other content.
 //
 // An emoji code is replaced only between blanks outside code, so that job:up:sum and grep ':x:' stay intact.
 //

@@ -17,6 +17,7 @@ var shippedPatterns = []string{
 	"README.md",
 	".github/SECURITY.md",
 	"cmd/moniker/package/alerts.yml",
+	"cmd/moniker/package/drill.sh",
 	"cmd/moniker/package/grafana.json",
 	"sshfront/bot/schema.json",
 }
