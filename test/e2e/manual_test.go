@@ -34,7 +34,11 @@ var firstExamples = []struct {
 func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 	hosts := setUpClusterByManual(t)
 	hosts["laptop"].run("ssh -p 2222 alice@chat1", "hello\n").Want(t, exitOK)
-	hosts["chat2"].run("ssh -p 2222 bob@chat1 send lobby hello", "").Want(t, exitOK)
+	hosts["chat2"].run("ssh -p 2222 bob@chat1 send lobby @alice the disk is full", "").Want(t, exitOK)
+	for _, query := range []string{"mentions", "search disk"} { // They come first, because a login marks the mention as read.
+		line := mustFindInOutput(t, readRepoFile(t, "docs/scripts.md"), "ssh .* "+query)
+		hosts["laptop"].run(line, "").Want(t, exitOK, "the disk is full")
+	}
 	for _, example := range firstExamples {
 		t.Run(example.page, func(t *testing.T) {
 			host := hosts[example.host]

@@ -38,13 +38,13 @@ type messageDeleteJSON struct {
 
 func (c *call) messageCommand() *cobra.Command {
 	onlyRoom := ""
-	cmd := cli.Command("delete WHO", "delete all messages of a user in open rooms", func(cmd *cobra.Command, args []string) error {
+	cmd := cli.Command("delete WHO", "delete all messages of a user in rooms, also private ones", func(cmd *cobra.Command, args []string) error {
 		return c.runMessageDelete(cmd, args[0], onlyRoom)
 	})
-	cmd.Long = "Delete all messages of a user in open rooms, on every node. WHO is a nickname or\n" +
-		"a key (SHA256:...). A nickname that is not in use means its last owner. Direct\n" +
-		"messages and closed rooms stay as they are: see `person forget` and\n" +
-		"`room delete --closed`." + userKeyHelp
+	cmd.Long = "Delete all messages of a user in rooms, also private ones, on every node. WHO is\n" +
+		"a nickname or a key (SHA256:...). A nickname that is not in use means its last\n" +
+		"owner. Direct messages and closed rooms stay as they are: see `person forget`\n" +
+		"and `room delete --closed`." + userKeyHelp
 	cmd.Flags().StringVar(&onlyRoom, "room", "", "delete only in this room")
 	return cli.Group("message", "delete a user's messages", withOperand(User, cmd))
 }

@@ -72,8 +72,8 @@ func TestReferenceListsEveryOptionOfServe(t *testing.T) {
 
 func TestManualNamesOnlyExistingMetrics(t *testing.T) {
 	scrape := scrapeNewNode(t)
-	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3"} // Docker Compose volume names that look like metrics
-	const removed = "CHANGELOG.md moniker_clock_ahead_milliseconds"                 // the changelog must name each break
+	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3"}   // Docker Compose volume names that look like metrics
+	const removed = "CHANGELOG.md moniker_clock_ahead_milliseconds" // the changelog must name each break
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	for _, page := range pages {
 		text, err := os.ReadFile(page)

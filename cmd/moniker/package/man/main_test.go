@@ -33,7 +33,7 @@ func TestShippedDocsHaveNoBrokenLinks(t *testing.T) {
 func TestLinksAreRewrittenForPackagedDocs(t *testing.T) {
 	for text, want := range map[string]string{
 		"[a](../.github/SECURITY.md#keys)":      "[a](SECURITY.md#keys)",
-		"[a\nb](nodes.md)":                     "[a\nb](nodes.md)",
+		"[a\nb](nodes.md)":                      "[a\nb](nodes.md)",
 		"[a](#own) [b](https://example.org/#c)": "[a](#own) [b](https://example.org/#c)",
 		"[a](../.github/CONTRIBUTING.md#style)": "a (`.github/CONTRIBUTING.md` in the source)",
 	} {
