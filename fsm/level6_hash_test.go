@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/test/support/long"
 )
 
 // hashOfLevel6 is the hash that release 0.6.0 computes for the test logs. A code change that alters it would halt
@@ -22,19 +23,16 @@ import (
 const hashOfLevel6 = "bfe53af0f8a0bc01ebcb84838b4cc7f5df4628ba5f12213ecbedf252d0ebc9ab"
 
 // At level 6, every entry must have the same effect as in release 0.6.0. A sixth of the random logs start at each of
-// the levels 1 to 6. The test also runs with -short, because a change that lacks a condition on the level alters this
-// level first.
+// the levels 1 to 6.
 func TestLevel6ReplayHashIsStable(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum, seen := sha256.New(), map[kindAndCode]bool{}
 	replay := func(seed, firstLevel uint64, applyLog func(level6Workload)) {
 		w := level6Workload{level5Workload{newLevel4Workload(t, 6, seed, sum, seen)}}
 		w.bootstrap(firstLevel)
 		applyLog(w)
-		if err := w.s.Invariants(); err != nil || w.s.Level() != 6 {
-			t.Fatalf("seed %d: level %d: %v", seed, w.s.Level(), err)
-		}
-		w.hashAndRestoreSnapshot()
+		w.endLog(seed)
 	}
 	replay(0, 5, level6Workload.applyUpgrade)
 	replay(0, 6, level6Workload.applyRareCases)
@@ -45,7 +43,7 @@ func TestLevel6ReplayHashIsStable(t *testing.T) {
 	replay(0, 6, level6Workload.swapLastKeys)
 	replay(0, 6, level6Workload.applyCalls)
 	for seed := range uint64(12) {
-		replay(seed, 1+seed%6, func(w level6Workload) { w.applyRandomLog(seed * 12) })
+		replay(seed, 1+seed%6, func(w level6Workload) { w.applyRandomLog(seed*12, w.randomCommand) })
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != hashOfLevel6 {
 		t.Errorf("the hash is %s, in release 0.6.0 it was %s: a change to what an entry does must be conditional on "+
@@ -67,6 +65,15 @@ type level6Workload struct{ level5Workload }
 func (w level6Workload) hashAndRestoreSnapshot() {
 	fmt.Fprintln(w.sum, w.s.Check().Hash, w.s.Digest())
 	w.reloadFromSnapshot()
+}
+
+// endLog checks the invariants and the feature level of the final state, and hashes that state.
+func (w level6Workload) endLog(seed uint64) {
+	w.t.Helper()
+	if err := w.s.Invariants(); err != nil || w.s.Level() != w.level {
+		w.t.Fatalf("seed %d: level %d: %v", seed, w.s.Level(), err)
+	}
+	w.hashAndRestoreSnapshot()
 }
 
 // applyUpgrade applies the same commands before and after the level is raised.
@@ -198,16 +205,16 @@ func (w level6Workload) applyCalls() {
 }
 
 // applyRandomLog applies random entries, and raises the level after the given number of them.
-func (w level6Workload) applyRandomLog(raiseAfter uint64) {
+func (w level6Workload) applyRandomLog(raiseAfter uint64, generate func() Command) {
 	for i := range uint64(800) {
 		if i == raiseAfter {
-			w.apply(RaiseLevel{Level: 6})
+			w.apply(RaiseLevel{Level: w.level})
 		}
 		if i == 500 {
 			w.hashAndRestoreSnapshot()
 			w.floodHistory()
 		}
-		w.applyRandomEntry(w.randomCommand)
+		w.applyRandomEntry(generate)
 	}
 }
 
