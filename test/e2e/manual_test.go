@@ -61,11 +61,14 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 		})
 	}
 	t.Run("a team and its cards", func(t *testing.T) {
-		for heading, output := range map[string]string{"Admit the team": "bob", "Hand out cards": "Without push"} {
+		follow := func(heading string) rig.Result {
 			script := strings.Join(shellLines(installSection(t, heading)), "\n")
 			hosts["chat1"].writeFile("example", withoutSudo(script))
-			hosts["chat1"].run("sh -e example", "").Want(t, exitOK, output)
+			return hosts["chat1"].run("sh -e example", "")
 		}
+		follow("Admit the team").Want(t, exitOK)
+		hosts["chat2"].run("ssh -p 2222 bob@chat1 admin operator list", "").Want(t, exitOK, "alice", "bob")
+		follow("Hand out cards").Want(t, exitOK, "Host chat1", "Without push")
 	})
 	t.Run("calls of a script", func(t *testing.T) {
 		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)
