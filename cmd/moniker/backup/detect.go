@@ -63,6 +63,9 @@ type formatError struct {
 func (e formatError) Error() string { return e.text }
 func (e formatError) Unwrap() error { return e.kind }
 
+// ErrEmpty is the ErrNoBackup of a file without any content.
+var ErrEmpty error = formatError{ErrNoBackup, "it is empty: the command that was to write the backup has failed"}
+
 // knownFormats lists the signatures of containers and encodings that a backup may have been converted to, each with a
 // message for the user.
 var knownFormats = []struct {
@@ -105,7 +108,7 @@ func notBackupError(prefix []byte) error {
 	line, _, _ := bytes.Cut(prefix, []byte("\n"))
 	switch at := max(bytes.Index(prefix, append([]byte(magic), versionWithoutArchive)), bytes.Index(prefix, append([]byte(magic), versionWithArchive))); {
 	case len(prefix) == 0:
-		return formatError{ErrNoBackup, "it is empty: the command that was to write the backup has failed"}
+		return ErrEmpty
 	case at > 0:
 		return formatError{ErrNoBackup, fmt.Sprintf("it has other output before the backup, as from 2>&1: %.80q. To cut that off: tail -c +%d", bytes.TrimSpace(line), at+1)}
 	case bytes.HasPrefix(line, []byte("moniker: ")), bytes.HasPrefix(line, []byte("ssh: ")):

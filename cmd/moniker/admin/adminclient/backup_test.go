@@ -48,9 +48,11 @@ func TestBackupAcceptsEndOfOptions(t *testing.T) {
 }
 
 func TestBackupFileIsReplacedOnlyOnSuccess(t *testing.T) {
-	for status, want := range map[int]string{cli.Done: "new", cli.Failed: "old"} {
+	old := backupOf(t, "c1")
+	old = old[:len(old)-1] // a whole backup would be compared with the new one
+	for status, want := range map[int]string{cli.Done: "new", cli.Failed: old} {
 		file := filepath.Join(t.TempDir(), "backup")
-		if err := os.WriteFile(file, []byte("old"), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(old), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		exit, out, errs := adminOutput(t, "--dir", startBackupNode(t, status), "backup", "--to", file)

@@ -26,13 +26,15 @@ type backupFile struct {
 	archived archival.Ranges // the log entries whose messages it has
 }
 
-// readEarlierBackup describes the backup at path, which a new one is to replace. It returns nil if the file cannot be
-// restored, so that such a file does not stop a nightly job.
+// readEarlierBackup describes the backup at path, which a new one is to replace. It returns nil if the file is empty
+// or a damaged backup, so that such a file does not stop a nightly job. Any other file is not ours to replace.
 func readEarlierBackup(ctx context.Context, path string, progress io.Writer) (*backupFile, error) {
 	earlier, err := readBackupFile(ctx, path, progress)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, backup.ErrNoBackup), errors.Is(err, backup.ErrCutShort), errors.Is(err, backup.ErrDamaged):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, backup.ErrEmpty), errors.Is(err, backup.ErrCutShort), errors.Is(err, backup.ErrDamaged):
 		return nil, nil
+	case errors.Is(err, backup.ErrNoBackup):
+		return nil, cli.Failf(keptFileHint, "%s exists, and is not an earlier backup as this command writes it.", cli.Path(path))
 	case ctx.Err() != nil:
 		return nil, cli.Failf(unchangedFileHint, "interrupted.")
 	case err != nil:

@@ -89,13 +89,14 @@ func assertReplacement(t *testing.T, earlier, next, refusal string) {
 	}
 }
 
-func TestBackupReplacesNoBackupOfAnotherCluster(t *testing.T) {
+func TestBackupReplacesOnlyBackupOfItsCluster(t *testing.T) {
 	ours, theirs := backupOf(t, "c1"), backupOf(t, "c2")
 	const refusal = "is a backup of another cluster: c2, as of 2026-01-06 03:00:00 UTC. This cluster is c1."
 	for name, c := range map[string]struct{ earlier, refusal string }{
 		"same cluster":    {ours, ""},
 		"empty":           {"", ""},
-		"no backup":       {"text", ""},
+		"no backup":       {"alice ssh-ed25519 AAAA", "is not an earlier backup"},
+		"encrypted":       {"age-encryption.org/v1", "is not an earlier backup"},
 		"cut off":         {ours[:len(ours)-1], ""},
 		"damaged":         {strings.Replace(ours, "2026", "2025", 1), ""},
 		"another cluster": {theirs, refusal},
