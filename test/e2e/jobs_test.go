@@ -131,17 +131,19 @@ func TestOffSiteJobCopiesNewestBackupEncrypted(t *testing.T) {
 	rig.RequireTools(t, "age", "age-keygen", "scp")
 	job := startJobServer(t)
 	createKey, script, verify := offSiteScripts(t)
-	script = replaceInScript(t, script, "/var/backups/moniker", "backups")
+	script = replaceInScript(t, script, "/var/backups/moniker", filepath.Join(job.path, "backups"))
 	script = replaceInScript(t, script, "sudo -u moniker ", "") // .ci/boot runs the script with the package's user
 	script = replaceInScript(t, script, "vault:", "vault/")
 
 	job.run("mkdir backups vault\n"+createKey).Want(t, exitOK)
+	job.run("touch -t 202601300330 backups/moniker-20260130T033000Z-5a6dad2926fdda53-chat1.backup").Want(t, exitOK)
 	if r := job.run(script); r.Exit == exitOK {
-		t.Errorf("the job succeeds without a backup: %v", r)
+		t.Errorf("the job succeeds without a recent backup: %v", r)
 	}
 	const newest = "moniker-20260201T033000Z-5a6dad2926fdda53-chat1.backup"
 	job.node.RetryAdmin(t, "backup", "--to", filepath.Join(job.path, "backups", newest))
 	job.writeFile("backups/moniker-20260131T033000Z-5a6dad2926fdda53-chat2.backup", "older")
+	job.writeFile("backups/old.backup", "by hand")
 	job.run(script).Want(t, exitOK)
 	job.run(replaceInScript(t, verify, "FILE", "vault/"+newest)).Want(t, exitOK, "The backup is complete")
 }

@@ -69,12 +69,20 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	d.answerDrill(run, 3, everybody)
 	d.checkDrillResult(run, exitOK, `^12 of 12 have answered`)
 
+	t.Log("The first node is down. All answer.")
+	d.resetTestPushLimits()
+	stopNode(t, d.nodes["chat1"], syscall.SIGINT)
+	run = d.startDrill(script)
+	d.answerDrill(run, 4, everybody)
+	d.checkDrillResult(run, exitRefused, `^chat1: the push test failed\n12 of 12 have answered`)
+	d.restartNode("chat1")
+
 	t.Log("A follower has a bad token. All answer.")
 	d.hosts["chat2"].writeFile("token", madeUpPushToken)
 	d.resetTestPushLimits() // The restart also reads the token.
 	d.mustRun("chat1", "moniker admin node lead chat1")
 	run = d.startDrill(script)
-	d.answerDrill(run, 4, everybody)
+	d.answerDrill(run, 5, everybody)
 	d.checkDrillResult(run, exitRefused, `^chat2: the push test failed\n12 of 12 have answered .*\n$`)
 	run.Err.Await(t, "HTTP 401")
 }
@@ -116,14 +124,14 @@ func (d outageDay) startDrill(script string) *rig.Process {
 func (d outageDay) answerDrill(run *rig.Process, calls int, users []string) {
 	d.Helper()
 	rig.Eventually(d.T, waitTimeout, "the drill calls", func() bool {
-		history := d.runCommand("alice", "chat1", "history --json lobby").Out
+		history := d.runCommand("alice", "chat3", "history --json lobby").Out
 		return run.Ended() || strings.Count(history, `"call":true`) == calls
 	})
 	for _, user := range users {
 		if run.Ended() {
 			d.Fatalf("the drill has not waited for %s:\n%s%s", user, &run.Out, &run.Err)
 		}
-		d.runCommand(user, "chat1", "send lobby here").Want(d.T, exitOK)
+		d.runCommand(user, "chat3", "send lobby here").Want(d.T, exitOK)
 	}
 }
 

@@ -7,15 +7,22 @@
 # It needs jq, and logs in as the user drill. "Hold a drill" in install.md sets that user up.
 : "${1:?name the nodes, such as chat1 chat2 chat3}"
 status=0
+caller=
+
+as_drill() { ssh -T -o ConnectTimeout=10 -l drill "$@"; }
 
 # Only the leader pushes, and any node may lead on the day of an outage.
 for node; do
-  if ! echo /notify test | ssh -T "drill@$node" >/dev/null; then
+  if echo /notify test | as_drill "$node" >/dev/null; then
+    caller=${caller:-$node}
+  else
     echo "$node: the push test failed"
     status=1
   fi
 done
 
-id=$(ssh -n "drill@$1" send --json lobby '@all this is a drill, please answer here' | jq -r .id)
-ssh -n "drill@$1" rollcall --wait 15m lobby "$id" || status=1
+# The call goes through the first node that works, so that the team is called while a node is down.
+caller=${caller:-$1}
+id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer here' | jq -r .id)
+as_drill -n "$caller" rollcall --wait 15m lobby "$id" || status=1
 exit $status
