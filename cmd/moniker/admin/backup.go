@@ -45,7 +45,7 @@ func (c *call) backupCommand() *cobra.Command {
 		"For backups on a schedule: moniker serve --backup-dir DIR\n" +
 		"To check a file, or to create a new cluster from it: moniker restore"
 	cmd.Annotations[annotationFileOutput] = "yes"
-	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it replaces only a backup of this cluster, and none with a part of the archive that the new one lacks; not over SSH")
+	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it replaces only an empty file, a damaged backup, or a backup of this cluster that has no part of the archive that the new one lacks; not over SSH")
 	cmd.Flags().BoolVar(&stateOnly, "without-archive", false,
 		"leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
 	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
