@@ -62,8 +62,8 @@ func validateBoltFile(path string) (stable map[string]string, err error) {
 			return nil
 		}
 		return bucket.ForEach(func(key, value []byte) error {
-			if name := string(key); (name == termKey || name == voteTermKey) && len(value) != 8 {
-				return newDamagedError(path, name+" is not a number")
+			if string(key) == termKey && len(value) != 8 {
+				return newDamagedError(path, termKey+" is not a number")
 			}
 			stable[string(key)] = string(value)
 			return nil

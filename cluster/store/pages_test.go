@@ -235,7 +235,6 @@ func panicOfUse(dir string) (p any) {
 	}
 	defer func() { p = recover() }()
 	_, _ = s.Stable.GetUint64([]byte(termKey))
-	_, _ = s.Stable.GetUint64([]byte(voteTermKey))
 	_ = s.Stable.SetUint64([]byte(termKey), 2)
 	for index := uint64(10); index <= 60; index += 10 {
 		_ = s.Log.StoreLog(&raft.Log{Index: 70 + index/10, Term: 2})

@@ -14,8 +14,8 @@ import (
 )
 
 // Salvage returns what can still be read of a store that Open rejects as damaged: its snapshots, and the entries that
-// follow the newest snapshot up to the first damage. It does not change raft.db. The result lacks the term and the
-// vote, so it can only be the source of a new cluster.
+// follow the newest snapshot up to the first damage. It does not change raft.db. The result lacks the term, so it
+// can only be the source of a new cluster.
 func Salvage(dir, owner string) (Store, error) {
 	snapshots, err := openSnapshots(dir, hclog.NewNullLogger())
 	if err != nil {

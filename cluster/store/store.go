@@ -1,8 +1,8 @@
-// Package store manages a node's on-disk raft state. The log, the term and the vote are in raft.db, and the snapshots
-// are in a directory next to it.
+// Package store manages a node's on-disk raft state. The log and the term are in raft.db, and the snapshots are in a
+// directory next to it. The vote is only in memory (Store.RaftStable).
 //
 // The package guarantees that raft starts with a contiguous log that continues from a readable snapshot. If that is
-// impossible, or if acknowledged votes or entries are lost, Open returns an Error that describes the problem and the
+// impossible, or if the term or acknowledged entries are lost, Open returns an Error that describes the problem and the
 // remedy. A failing disk halts the node, and Store.BusyFor reveals a stalled disk. Raft detects neither by itself.
 //
 // OpenReadOnly and Salvage read the store of a stopped node as the source of a new cluster, and change none of its data.
@@ -26,7 +26,7 @@ const (
 	ownerKey = "moniker.store" // the key in raft.db that records which node and cluster the file belongs to
 )
 
-// Store holds raft's log, vote and snapshots. Tests may set the exported fields to in-memory stores.
+// Store holds raft's log, term and snapshots. Tests may set the exported fields to in-memory stores.
 type Store struct {
 	Log       raft.LogStore
 	Stable    raft.StableStore
@@ -47,7 +47,7 @@ type Store struct {
 }
 
 // Open opens the store in a node's data directory and makes sure that raft can start on it. It records the owner in a
-// new store. If fresh is false, Open rejects a store without an owner, because a node that lost its log and vote must
+// new store. If fresh is false, Open rejects a store without an owner, because a node that lost its log and term must
 // not rejoin as if it still had them. Errors about the directory have type *Error.
 func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) {
 	path := filepath.Join(dir, fileName)
@@ -126,17 +126,11 @@ func closeAfterFailure(path string, s *Store, err *error) {
 
 // RaftLog returns the log store to pass to raft. cached is the number of recent entries to cache in memory. Call
 // Guard first, so that installing a snapshot from the leader discards the log that it supersedes.
-//
-// RaftLog also makes the node abstain in its current term. Open cannot do that, because the start may still be refused,
-// and a write can destroy the freed pages in which OpenReadOnly finds the entries of a torn commit.
 func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 	if !s.prepared { // the store was not created by Open
 		if err := s.prepareForRaft(func([]string) error { return nil }, log); err != nil {
 			return nil, err
 		}
-	}
-	if err := abstain(s.Stable); err != nil {
-		return nil, explainError(s.path, err)
 	}
 	cache, err := raft.NewLogCache(cached, s.Log)
 	if err != nil {

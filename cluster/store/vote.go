@@ -1,14 +1,15 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// These are the stable store keys of raft's current term and latest vote. Their values have no checksum, because raft-boltdb
-// dictates their format.
+// These are raft's keys for its current term and its latest vote. The term has no checksum, because raft-boltdb dictates
+// its format. A vote that an earlier release has left in raft.db is never read.
 const (
 	termKey          = "CurrentTerm"
 	voteTermKey      = "LastVoteTerm"
@@ -18,38 +19,55 @@ const (
 // noCandidate is the candidate of an abstention. It is not the address of any node.
 const noCandidate = "nobody"
 
-// checkTerm returns an error if the current term is lower than that of the vote, or than entryTerm, that of the newest
-// entry. Raft stores a term before it acts in it, so one of these numbers is then damaged.
-//
-// Any other wrong term is safe: a node has promised nothing in a term in which it has neither voted nor stored an entry.
+// checkTerm returns an error if the current term is lower than entryTerm, that of the newest entry. Raft stores a term
+// before it acts in it, so one of these numbers is then damaged.
 func checkTerm(stable raft.StableStore, entryTerm uint64) error {
 	term, err := readNumber(stable, termKey)
 	if err != nil {
 		return err
 	}
-	voteTerm, err := readNumber(stable, voteTermKey)
-	if err != nil {
-		return err
-	}
-	if used := max(voteTerm, entryTerm); used > term {
-		return fmt.Errorf("its term is %d, but it has a vote or an entry of term %d", term, used)
+	if entryTerm > term {
+		return fmt.Errorf("its term is %d, but it has an entry of term %d", term, entryTerm)
 	}
 	return nil
 }
 
-// abstain replaces the stored vote, so that a starting node votes for nobody in the term in which it stopped. The stored
-// vote may be damaged, or half written: raft v1.7.3 writes first the term and then the candidate, and a crash between
-// the two leaves a vote for the previous candidate. At worst, abstaining costs the election of that one term.
-func abstain(stable raft.StableStore) error {
-	term, err := readNumber(stable, termKey)
+// RaftStable returns the stable store to pass to raft. It keeps the vote in memory, so that a vote costs one write, that
+// of its term, instead of three.
+//
+// The vote begins as an abstention in the stored term. Raft stores a term before it votes in it, and never votes in an
+// earlier term, so every vote that the node has forgotten is in a term in which it cannot vote again.
+func (s Store) RaftStable() (raft.StableStore, error) {
+	term, err := readNumber(s.Stable, termKey)
 	if err != nil {
-		return err
+		return nil, explainError(s.path, err)
 	}
-	if err := stable.Set([]byte(voteCandidateKey), []byte(noCandidate)); err != nil {
-		return err
-	}
-	return stable.SetUint64([]byte(voteTermKey), term)
+	vote := raft.NewInmemStore()
+	err = errors.Join(vote.SetUint64([]byte(voteTermKey), term), vote.Set([]byte(voteCandidateKey), []byte(noCandidate)))
+	return unstoredVote{disk: s.Stable, memory: vote}, err
 }
+
+// unstoredVote is a stable store that keeps the keys of the vote in memory, and all other keys on the disk.
+type unstoredVote struct{ disk, memory raft.StableStore }
+
+func (v unstoredVote) storeFor(key []byte) raft.StableStore {
+	if name := string(key); name == voteTermKey || name == voteCandidateKey {
+		return v.memory
+	}
+	return v.disk
+}
+
+// Set implements raft.StableStore.
+func (v unstoredVote) Set(key, value []byte) error { return v.storeFor(key).Set(key, value) }
+
+// Get implements raft.StableStore.
+func (v unstoredVote) Get(key []byte) ([]byte, error) { return v.storeFor(key).Get(key) }
+
+// SetUint64 implements raft.StableStore.
+func (v unstoredVote) SetUint64(key []byte, n uint64) error { return v.storeFor(key).SetUint64(key, n) }
+
+// GetUint64 implements raft.StableStore.
+func (v unstoredVote) GetUint64(key []byte) (uint64, error) { return v.storeFor(key).GetUint64(key) }
 
 // IsMissingKey reports whether a stable store has returned err because it lacks the key. It compares texts, because
 // raft's in-memory store has no sentinel error for that.

@@ -23,7 +23,7 @@ type watchdog struct {
 }
 
 // Guard wraps the store in a watchdog. The watchdog calls halt with the reason when the node must stop. It calls
-// onWrite with the duration of each write of log entries or of a vote.
+// onWrite with the duration of each write of log entries or of the term.
 func (s *Store) Guard(halt func(error), onWrite func(time.Duration)) {
 	w := &watchdog{halt: halt, onWrite: onWrite}
 	s.watchdog = w
@@ -52,7 +52,7 @@ func (s *Store) BusyFor() time.Duration {
 }
 
 // Write runs a store write under the watchdog, and halts the node if it fails. The what argument is a verb
-// phrase for the error message, such as "write its vote".
+// phrase for the error message, such as "append to the log".
 func (s *Store) Write(what string, write func() error) error {
 	return s.watchdog.runOrHalt(what, write)
 }
@@ -85,17 +85,6 @@ func (w *watchdog) runTimedWrite(what string, f func() error) error {
 	began := time.Now()
 	err := w.runOrHalt(what, f)
 	w.onWrite(time.Since(began))
-	return err
-}
-
-// writeVote writes the term or the vote under the watchdog. Raft panics if such a write fails, and the panic would
-// hide the cause. On a running node, writeVote therefore blocks instead of returning the error, and halt terminates
-// the process within seconds.
-func (w *watchdog) writeVote(what string, f func() error) error {
-	err := w.runTimedWrite(what, f)
-	if err != nil && w.watching.Load() {
-		select {}
-	}
 	return err
 }
 
@@ -135,19 +124,22 @@ func (s *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	return s.w.run(func() error { return s.LogStore.GetLog(index, l) })
 }
 
+// guardedStableStore guards the term, which is all that raft writes to the disk's stable store. Other keys are written
+// through Store.Write.
 type guardedStableStore struct {
 	raft.StableStore
 	w *watchdog
 }
 
-// Set implements raft.StableStore.
-func (s *guardedStableStore) Set(k, v []byte) error {
-	return s.w.writeVote("write its vote", func() error { return s.StableStore.Set(k, v) })
-}
-
-// SetUint64 implements raft.StableStore.
+// SetUint64 implements raft.StableStore. Raft panics if it cannot write its term, and the panic would hide the cause. On
+// a running node, SetUint64 therefore blocks instead of returning the error, and halt terminates the process within
+// seconds.
 func (s *guardedStableStore) SetUint64(k []byte, v uint64) error {
-	return s.w.writeVote("write its term", func() error { return s.StableStore.SetUint64(k, v) })
+	err := s.w.runTimedWrite("write its term", func() error { return s.StableStore.SetUint64(k, v) })
+	if err != nil && s.w.watching.Load() {
+		select {}
+	}
+	return err
 }
 
 type guardedSnapshotStore struct {

@@ -65,7 +65,7 @@ func writeOperations(s Store) map[string]func() error {
 		"append to the log": func() error { return s.Log.StoreLogs([]*raft.Log{{Index: 1}}) },
 		"append one":        func() error { return s.Log.StoreLog(&raft.Log{Index: 1}) },
 		"shorten the log":   func() error { return s.Log.DeleteRange(1, 2) },
-		"write its vote":    func() error { return s.Stable.Set([]byte("k"), nil) },
+		"write a record":    func() error { return s.Write("write a record", func() error { return s.Stable.Set([]byte("k"), nil) }) },
 		"write its term":    func() error { return s.Stable.SetUint64([]byte("k"), 1) },
 	}
 }
@@ -75,7 +75,7 @@ func TestFailedWriteHaltsNode(t *testing.T) {
 	s, halted := newStoreWithWatchdog(t, &faultyStore{InmemStore: raft.NewInmemStore(), err: broken})
 	for what, op := range writeOperations(s) {
 		returned := make(chan error, 1)
-		go func() { returned <- op() }() // writeVote never returns, because raft would panic
+		go func() { returned <- op() }() // a failed write of the term never returns, because raft would panic
 		if err := <-halted; !errors.Is(err, broken) {
 			t.Errorf("%s halted with %v", what, err)
 		}

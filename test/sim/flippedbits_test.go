@@ -209,7 +209,7 @@ func (s *stoppedCluster) stableRecord(key string) boltRecord {
 }
 
 func (s *stoppedCluster) stableValues() (fields []field) {
-	for _, key := range []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand", "moniker.snapshot", "moniker.witness", "moniker.store"} {
+	for _, key := range []string{"CurrentTerm", "moniker.snapshot", "moniker.witness", "moniker.store"} {
 		fields = append(fields, field{key, s.stableRecord(key).value})
 	}
 	return fields

@@ -53,7 +53,11 @@ func Start(env *base.Env, s store.Store, machine *replica.Machine, trans *Transp
 	if err != nil {
 		return nil, err
 	}
-	r, err := newRaft(c, lockingFSM{machine, trans.inbox.snapshots}, log, s, trans)
+	stable, err := s.RaftStable()
+	if err != nil {
+		return nil, err
+	}
+	r, err := newRaft(c, lockingFSM{machine, trans.inbox.snapshots}, log, stable, s.Snapshots, trans)
 	if err != nil {
 		return nil, s.StartError(err, context.Cause(env.Stopped()), machine.RestoreError())
 	}
@@ -77,11 +81,11 @@ func bootstrap(c *raft.Config, s store.Store, trans raft.Transport, addr string)
 
 // newRaft calls raft.NewRaft and converts a panic into an error. Raft panics if it cannot write its term, for example
 // on a full disk, or if there is a gap between the restored snapshot and the log.
-func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, s store.Store, trans raft.Transport) (r *raft.Raft, err error) {
+func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, stable raft.StableStore, snapshots raft.SnapshotStore, trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("start raft: %v", p)
 		}
 	}()
-	return raft.NewRaft(c, machine, log, s.Stable, s.Snapshots, trans)
+	return raft.NewRaft(c, machine, log, stable, snapshots, trans)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // electionBackoff holds the shortest timeout by the number of terms without a leader. The last value also applies to
-// more terms. The measured latency ignores writes that stall, and an election needs three writes on each voter, so it
+// more terms. The measured latency ignores writes that stall, and an election needs a write on each voter, so it
 // could otherwise time out again and again. On even disks, only an election that fails pays for this. A candidate lags
 // by one step, because raft reads its timeout before it begins a term.
 var electionBackoff = []time.Duration{0, time.Second, 2 * time.Second, 4 * time.Second}

@@ -16,7 +16,7 @@ const (
 	FastTimeout   = 300 * time.Millisecond // heartbeat and election timeout in a fast cluster
 	SlowThreshold = 100 * time.Millisecond // a disk write or round trip that takes at least this long counts as slow
 
-	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms and two votes
+	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms, with a margin
 	votingSteps        = 6 // those of the steps that come after the pre-vote
 	maxElection        = 10 * time.Second
 	minHandoverSpeedup = 4 // a leader hands over only if a majority is this many times faster than its own disk
@@ -125,7 +125,7 @@ func (t *Timing) RecordRespondingNodes(answered map[id.Node]bool) {
 }
 
 // UpdateTimeouts recomputes the timeouts for a cluster with the given voters. It always takes the local disk into
-// account, because a slow candidate would otherwise start its next election before it has stored its own vote.
+// account, because a slow candidate would otherwise start its next election before it has stored its term.
 func (t *Timing) UpdateTimeouts(self id.Node, voters []id.Node) {
 	step := t.WriteLatency()
 	if last, ok := t.SlowestInQuorum(self, voters); ok {
