@@ -39,7 +39,11 @@ func (UnknownPeerError) Unwrap() error { return ErrUnknownPeer }
 func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.HandshakeTimeout)
 	defer cancel()
-	config := p.identity.Load().memberClientConfig(proto, addr, wantID, p.config.Denied, p.roster)
+	versions := []string{proto}
+	if previous, ok := p.previous[proto]; ok {
+		versions = append(versions, previous)
+	}
+	config := p.identity.Load().memberClientConfig(versions, addr, wantID, p.config.Denied, p.roster)
 	raw, secure, err := dialTLS(ctx, p.config.Network, addr, config)
 	if wantID != "" {
 		var other OtherClusterError
@@ -55,7 +59,7 @@ func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, err
 		raw.Close()
 		return nil, err
 	}
-	conn := &Conn{Conn: secure, PeerID: id, raw: raw, table: p.conns}
+	conn := &Conn{Conn: secure, PeerID: id, Proto: state.NegotiatedProtocol, raw: raw, table: p.conns}
 	if !p.conns.add(conn) {
 		raw.Close()
 		return nil, fmt.Errorf("connect to %s: this node is stopping, or already has %d connections to it: %w", addr, maxConnsPerPeer, net.ErrClosed)

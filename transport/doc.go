@@ -22,7 +22,7 @@
 // never authenticated.
 //
 // WriteFrame and ReadFrame divide a connection into messages. Peer and Serve use them for
-// numbered calls and one-way messages.
+// numbered calls and one-way messages. RepeatConn uses them to shorten a message that repeats the one before it.
 //
 // The package does not depend on wall clocks. It measures time only to time out silent connections. Input sizes are
 // checked before memory is allocated. A slow connection does not delay others, because handshakes have a deadline and
@@ -41,6 +41,6 @@
 //   - Decoders ignore bytes after the last field that they know, so a message can grow.
 //   - A node answers a kind of call that it does not know with an error.
 //
-// A protocol name ends in its version, as in moniker-raft/2, and both sides must use the same name. Any other change
-// therefore needs a new name, and one release that handles both names.
+// A protocol name ends in its version, as in moniker-raft/3, and both sides must use the same name. Any other change
+// therefore needs a new name, and one release that handles both names (Port.AddPreviousVersion).
 package transport

@@ -251,7 +251,7 @@ func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 }
 
 // raftProto is the name of Raft's protocol in the TLS handshake.
-const raftProto = "moniker-raft/2"
+const raftProto = "moniker-raft/3"
 
 // raftLayer lets a test send Raft's requests from a port.
 type raftLayer struct {
@@ -281,5 +281,5 @@ func dialRaft(port *transport.Port, addr string) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	return conn, nil
+	return transport.NewRepeatConn(conn), nil
 }

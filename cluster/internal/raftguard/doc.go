@@ -30,6 +30,9 @@
 //	stalls.go         Requests are read without a deadline (handleConn).
 //	backoff.go        Replication backs off for up to 10 s and cannot be woken early (replicateTo).
 //	heartbeats.go     The leader's lease cannot be longer than the followers' timeout (ValidateConfig).
+//	heartbeats.go     Each follower gets heartbeats at its own random times, which keeps an idle leader awake.
+//	emptyappends.go   An idle leader repeats the same append after each CommitTimeout (replicate).
+//	stream.go         Each heartbeat repeats the names of all its fields (NetworkTransport).
 //	commitnotify.go   Followers learn of a commit only with the next entry or after CommitTimeout.
 //	readdressing.go   A follower's Server is read without a lock while an address change replaces it
 //	                  (updateLastAppended).
@@ -55,6 +58,7 @@
 //
 //   - Every request from the network goes through the inbox, one at a time, and then through raft's main loop.
 //   - No guard makes raft wrongly count an entry as stored or a vote as granted.
-//   - A heartbeat may be reported as acknowledged before the follower has responded. Code must therefore never call
-//     raft.VerifyLeader or rely on raft's leader lease. test/arch enforces this.
+//   - A heartbeat, or an append without entries, may be reported as acknowledged although the follower has not
+//     responded to it. Code must therefore never call raft.VerifyLeader or rely on raft's leader lease. test/arch
+//     enforces this.
 package raftguard

@@ -15,11 +15,13 @@ const stallLimit = 5 * time.Second
 // timeout, and raft would keep every connection open until the stall ends. The layer's backlog is limited.
 func (l *streamLayer) Accept() (net.Conn, error) {
 	l.disk.wait()
-	conn, err := l.Layer.Accept()
+	accepted, err := l.Layer.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &requestConn{Conn: conn, closed: l.inbound.add(id.Node(conn.(*transport.Conn).PeerID))}, nil
+	conn := accepted.(*transport.Conn)
+	requests := &requestConn{Conn: conn, closed: l.inbound.add(id.Node(conn.PeerID))}
+	return shortenRepeats(requests, conn.Proto), nil // in this order, so that half a frame counts as a stalled request
 }
 
 // requestConn is a connection on which another node sends requests to raft. It closes if a request stalls halfway,

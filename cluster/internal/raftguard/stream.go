@@ -45,7 +45,16 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		conn.Close()
 		return nil, dialError{err}
 	}
-	return conn, nil
+	return shortenRepeats(conn, conn.Proto), nil
+}
+
+// shortenRepeats wraps a connection for raft. A heartbeat has about 300 bytes and its response 200, but each equals the
+// one before it while the cluster is idle.
+func shortenRepeats(conn net.Conn, proto string) net.Conn {
+	if proto == PreviousProto {
+		return conn
+	}
+	return transport.NewRepeatConn(conn)
 }
 
 // dialError marks the failure of a new connection.

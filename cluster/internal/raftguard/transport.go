@@ -16,8 +16,11 @@ import (
 	"moniker/transport"
 )
 
-// Proto is the name of raft's protocol in the TLS handshake.
-const Proto = "moniker-raft/2"
+// These are the names of raft's protocol in the TLS handshake.
+const (
+	Proto         = "moniker-raft/3"
+	PreviousProto = "moniker-raft/2" // release 0.8.0 knows only this version, which has no transport.RepeatConn
+)
 
 // maxAppendBytes limits the size of one append, so that the append arrives within the transport's timeout. The
 // batcher never has more than this many bytes in flight, so the limit affects only a follower that is catching up.
@@ -41,6 +44,7 @@ type Transport struct {
 	inbox          *inbox
 	inbound        *inboundConns
 	heartbeats     *heartbeatSender
+	emptyAppends   emptyAppendCache
 	backoff        *appendBackoff
 	addressChanges *addressChangeGuard
 	notifier       *commitNotifier
@@ -64,7 +68,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 	})
 	t := &Transport{
 		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted, disk: disk,
-		heartbeats:     &heartbeatSender{contactTimeout: speed.ContactTimeout, followers: map[raft.ServerID]*heartbeatState{}},
+		heartbeats:     newHeartbeatSender(speed.ContactTimeout),
 		addressChanges: newAddressChangeGuard(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
 			return v.IsLeaderInTerm(term) && v.IsServer(id.Node(to))
@@ -123,13 +127,18 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			if err == nil {
 				t.backoff.markReachable(id)
 			}
+			if err != nil || !resp.Success {
+				t.emptyAppends.forget(id)
+			}
 			return err
 		})
 	}
 	args.Entries = limitEntriesBySize(args.Entries, maxAppendBytes) // modified in place, because raft reads args to see which entries were sent
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	done := t.notifier.beginAppend(id, target, args)
-	err := t.addressChanges.guardAppend(id, target, func() error { return t.sendIfTermCurrent(id, target, args, resp) })
+	err := t.addressChanges.guardAppend(id, target, func() error {
+		return t.emptyAppends.send(id, args, resp, func() error { return t.sendIfTermCurrent(id, target, args, resp) })
+	})
 	done(err == nil && resp.Success)
 	if err != nil {
 		t.backoff.waitForFollower(id, args.Term)
