@@ -77,7 +77,7 @@ func (f sourceFile) mayImport(pkg string) bool {
 // that imports a higher directory is not for the tests of a lower one.
 func mayUseLibrary(top, pkg string) bool {
 	switch {
-	case isUnderDir(pkg, "test/support/ledger"):
+	case isUnderDir(pkg, "test/support/ledger", "test/support/raftpeer"):
 		return false
 	case pkg == "test/support/cmdtest":
 		return top == "cmd"

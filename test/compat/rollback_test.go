@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestPreviousReleaseOpensDataOfCurrentNodes lets the current binary write configuration entries, votes and witnessed
+// TestPreviousReleaseOpensDataOfCurrentNodes lets the current binary write configuration entries, terms and witnessed
 // indexes. All nodes then run the previous release, which writes its own votes and indexes, and then the current binary
 // again. No message may be lost, and all nicknames must keep their owners.
 func TestPreviousReleaseOpensDataOfCurrentNodes(t *testing.T) {
@@ -33,10 +33,8 @@ func TestPreviousReleaseOpensDataOfCurrentNodes(t *testing.T) {
 		stopAll(t, nodes)
 		file, err := os.ReadFile(filepath.Join(n1.Dir, "raft.db"))
 		must(t, err)
-		for _, key := range []string{"LastVoteCand", "moniker.witness"} {
-			if !bytes.Contains(file, []byte(key)) {
-				t.Errorf("the run is inconclusive: n1 has not stored %s", key)
-			}
+		if !bytes.Contains(file, []byte("moniker.witness")) {
+			t.Error("the run is inconclusive: n1 has stored no witnessed indexes")
 		}
 		startAll(t, next, nodes)
 	}

@@ -2,10 +2,7 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,7 +13,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/member"
-	"moniker/transport"
+	"moniker/test/support/raftpeer"
 	"moniker/transport/memnet"
 )
 
@@ -242,44 +239,10 @@ func (c *Cluster) sendTimeoutNow(from *Node, to ...*Node) {
 	c.T.Helper()
 	port := c.openPeerPort("sender", from.key)
 	defer port.Close()
-	trans := raft.NewNetworkTransport(raftLayer{port.Layer(raftProto), port}, 0, time.Second, io.Discard)
+	trans := raftpeer.NewTransport(port, time.Second)
 	defer trans.Close()
 	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	for _, n := range to {
 		c.must(trans.TimeoutNow("", raft.ServerAddress(n.addr()), request, new(raft.TimeoutNowResponse)))
 	}
-}
-
-// raftProto is the name of Raft's protocol in the TLS handshake.
-const raftProto = "moniker-raft/3"
-
-// raftLayer lets a test send Raft's requests from a port.
-type raftLayer struct {
-	*transport.Layer
-	port *transport.Port
-}
-
-func (l raftLayer) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	return dialRaft(l.port, string(addr))
-}
-
-// dialRaft connects to Raft at addr, and exchanges the greeting of a node that knows nothing about its peer.
-func dialRaft(port *transport.Port, addr string) (net.Conn, error) {
-	conn, err := port.Dial(context.Background(), raftProto, addr, "")
-	if err != nil {
-		return nil, err
-	}
-	exchange := func(kind byte, payload string) error {
-		if err := transport.WriteFrame(conn, kind, []byte(payload)); err != nil {
-			return err
-		}
-		_, _, err := transport.ReadFrame(conn, 1<<10, nil)
-		return err
-	}
-	const hello, upToDate = 1, 2
-	if err := errors.Join(exchange(hello, "\x00\x04test\x00"), exchange(upToDate, "")); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return transport.NewRepeatConn(conn), nil
 }

@@ -10,6 +10,7 @@ import (
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/member"
+	"moniker/test/support/raftpeer"
 	"moniker/transport"
 )
 
@@ -53,7 +54,7 @@ func TestRemovedNodeIsStillRefusedAfterClusterForgetsIt(t *testing.T) {
 				port := c.openPeerPort("gone", gone.key)
 				defer port.Close()
 				for _, n := range c.Nodes {
-					if _, err := port.Dial(t.Context(), raftProto, n.addr(), ""); !errors.Is(err, transport.ErrUnknownPeer) {
+					if _, err := port.Dial(t.Context(), raftpeer.Proto, n.addr(), ""); !errors.Is(err, transport.ErrUnknownPeer) {
 						t.Errorf("%s answers its key: %v", n.Name, err)
 					}
 				}

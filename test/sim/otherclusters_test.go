@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/fsm/member"
+	"moniker/test/support/raftpeer"
 )
 
 // A node started with --init listens for 2 s to detect whether its address belongs to a member of an existing
@@ -67,7 +68,7 @@ func TestCallFromAnotherClusterCausesWarningForAWhile(t *testing.T) {
 		c.must(err)
 		defer conn.Close()
 		// fails because the client rejects the certificate
-		tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{raftProto, "moniker-cluster:other"}}).Handshake()
+		tls.Client(conn, &tls.Config{ServerName: "node.moniker", NextProtos: []string{raftpeer.Proto, "moniker-cluster:other"}}).Handshake()
 		time.Sleep(time.Second)
 		if caller := n.Status(t.Context()).Others.Caller; caller == nil || caller.Cluster != "other" {
 			t.Errorf("the status has the caller %+v", caller)

@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/test/support/raftpeer"
 	"moniker/transport"
 )
 
@@ -48,7 +49,7 @@ func assertPeersRejectRemovedNode(t *testing.T, c *Cluster, removed *Node) {
 		if !n.Running() {
 			continue
 		}
-		for _, proto := range []string{raftProto, nodeProto} {
+		for _, proto := range []string{raftpeer.Proto, nodeProto} {
 			c.Await(fmt.Sprintf("%s shuts %s out of %s", n.Name, removed.Name, proto), func() bool {
 				conn, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID))
 				if err == nil {

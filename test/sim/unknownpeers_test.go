@@ -10,6 +10,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/member"
+	"moniker/test/support/raftpeer"
 	"moniker/transport"
 )
 
@@ -39,7 +40,7 @@ func TestNonMemberWithValidCertificateIsRefused(t *testing.T) {
 		defer port.Close()
 		for range 3 { // after the first attempt, each node asks the other members about the key
 			for _, n := range c.Nodes {
-				for _, proto := range []string{nodeProto, raftProto} {
+				for _, proto := range []string{nodeProto, raftpeer.Proto} {
 					if _, err := port.Dial(t.Context(), proto, n.addr(), string(n.ID)); !errors.Is(err, transport.ErrUnknownPeer) || errors.Is(err, transport.ErrRemoved) {
 						t.Errorf("%s answers a stranger on %s: %v", n.Name, proto, err)
 					}
@@ -94,7 +95,7 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 		defer port.Close()
 		late := c.addNode("n2")
 		late.Start()
-		conn, err := dialRaft(port, late.addr()) // Raft itself never closes idle connections
+		conn, err := raftpeer.Dial(port, late.addr()) // Raft itself never closes idle connections
 		c.must(err)
 		c.addToMembership(late, member.Voter)
 		c.Await("it serves", late.IsServing)
