@@ -24,7 +24,7 @@ jobs:
       # The tests make network namespaces, mounts and loop devices. Their orphans need an init process.
       options: --privileged --init --volume /dev:/dev
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # test/compat builds the earlier releases
           persist-credentials: false
@@ -36,7 +36,7 @@ jobs:
             tar -xz -C /usr/local/bin --strip-components 1 ntfy_2.21.0_linux_amd64/ntfy
       - run: .ci/run ${{ inputs.full && 'full' || '' }}
       - if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: reports
           path: .ci/reports
