@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/alecthomas/chroma/v2"
-	"github.com/alecthomas/chroma/v2/lexers"
+	"github.com/alecthomas/chroma/v3"
+	"github.com/alecthomas/chroma/v3/lexers"
 )
 
 const (
@@ -15,9 +15,13 @@ const (
 	maxCodeBytes = 2 << 10
 	maxCodeLine  = 200
 	maxBlockTime = 100 * time.Millisecond // time limit per code block, checked after each token
+	maxMatchTime = 250 * time.Millisecond // time limit per attempt to match one regular expression
 	maxBudget    = time.Second            // maximum unused highlighting time that can accumulate
 	budgetShare  = 20                     // the budget grows by 1/20 of the elapsed time
 )
+
+// The library has one limit for the whole program, and reads it when a lexer is first used.
+func init() { chroma.MatchTimeout = maxMatchTime }
 
 // highlightBudget is the time that may be spent on highlighting.
 type highlightBudget struct {
@@ -95,13 +99,13 @@ func (r *Reader) highlight(lines []Line, lexer, text string) {
 
 // tokenizeToStyleRuns tokenizes text and returns its style runs. It stops early if the time limit is reached.
 func (r *Reader) tokenizeToStyleRuns(l chroma.Lexer, text string) (runs []Run) {
-	defer func() { _ = recover() }() // if a lexer panics, the remaining code is shown without highlighting
-	it, err := l.Tokenise(&chroma.TokeniseOptions{State: "root"}, text)
+	defer func() { _ = recover() }() // a lexer panics after maxMatchTime, and the remaining code is then shown without highlighting
+	tokens, err := l.Tokenise(text, chroma.WithEnsureLF(false))
 	if err != nil {
 		return nil
 	}
 	end, began := 0, r.now() // start timing only now, to exclude the time that a lexer spends compiling its regular expressions on first use
-	for t := it(); t != chroma.EOF; t = it() {
+	for t := range tokens {
 		if end+len(t.Value) > len(text) || text[end:end+len(t.Value)] != t.Value || r.now().Sub(began) > maxBlockTime {
 			return runs // time is up, or the token is not in the text, such as the final line break that some lexers add
 		}
