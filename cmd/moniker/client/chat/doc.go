@@ -17,7 +17,8 @@
 // A key file with CRLF line ends or no final newline is used, although some releases of ssh skip it. A PEM key
 // without a .pub file is offered before the agent's other keys if the agent also holds it. A CertificateFile whose
 // key is only in the agent is offered even if PubkeyAcceptedAlgorithms excludes that key.
-// "PubkeyAcceptedAlgorithms ssh-rsa" allows RSA keys, which sign with SHA-2.
+// "PubkeyAcceptedAlgorithms ssh-rsa" allows RSA keys, which sign with SHA-2. The token %C has the value that OpenSSH
+// gave it before 10.7.
 //
 // "UpdateHostKeys ask" counts as "no". With "yes", the next host key is added even at the first login or during a
 // session, but only for the names that the user gave or the cluster advertises.

@@ -6,6 +6,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/sha1"
 	"encoding/pem"
 	"fmt"
 	"io/fs"
@@ -34,6 +35,7 @@ import (
 //	TILDE         the same directory as a path that begins with ~
 //	NODE, PORT    the node's name in known_hosts, and its port
 //	HASHED        the hashed form of NODE
+//	OLDHASH       the value of %C for alice before OpenSSH 10.7
 //	KEY           the node's host key; NEXT, OTHER and ECDSA are other keys
 //	AGENT         the socket of an agent with the keys a, b and c, in that order
 //
@@ -223,8 +225,14 @@ func identityCases(t *testing.T) []compatCase {
 		{name: "a variable that is not set", config: "IdentityFile DIR/${MONIKER_TEST_UNSET}", want: refused, wantMessage: "${MONIKER_TEST_UNSET} has no value"},
 		{name: "an unknown token", config: "IdentityFile DIR/%z", want: refused, wantMessage: "%z has no value"},
 		{
-			name: "all tokens", config: `HostKeyAlias NODE;IdentityFile "DIR/%% %C %h %i %k %L %l %n %p %r %u"`, want: "with b",
-			script: `cp b "$(ssh -GT -F config -o 'ControlPath "%% %C %h %i %k %L %l %n %p %r %u"' chat | sed -n 's/^controlpath //p')"`,
+			name: "all tokens but the hash", config: `HostKeyAlias NODE;IdentityFile "DIR/%% %h %i %k %L %l %n %p %r %u"`, want: "with b",
+			script: `cp b "$(ssh -GT -F config -o 'ControlPath "%% %h %i %k %L %l %n %p %r %u"' chat | sed -n 's/^controlpath //p')"`,
+		},
+		{
+			// Since 10.7, OpenSSH has another hash than this package. For those releases the key is stored under both.
+			name: "the hash of the connection", config: "IdentityFile DIR/%C", want: "with b",
+			script: `cp b "$(ssh -GT -F config -o 'ControlPath %C' chat | sed -n 's/^controlpath //p')" &&
+				case $(ssh -V 2>&1) in OpenSSH_?.*|OpenSSH_10.[0-6]p*) ;; *) cp b OLDHASH; esac`,
 		},
 
 		{name: "CertificateFile comes first", config: agent + "CertificateFile DIR/b-cert.pub", files: certs, want: "the certificate of b"},
@@ -264,6 +272,8 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	t.Setenv("MONIKER_TEST_WORD", "word")
 	me, err := user.Current()
 	must(t, err)
+	machine, err := os.Hostname()
+	must(t, err)
 	ecdsaKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
 	otherType, err := ssh.NewPublicKey(&ecdsaKey.PublicKey)
@@ -289,6 +299,7 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 				"NODE", name, "HASHED", knownhosts.HashHostname(name), "PORT", n.port, "DIR", dir, "TILDE", "~/" + fromHome, "AGENT", agent,
 				"KEY", formatKey(testPublicKey("host")), "NEXT", formatKey(testPublicKey("next")),
 				"OTHER", formatKey(testPublicKey("other")), "ECDSA", formatKey(otherType),
+				"OLDHASH", fmt.Sprintf("%x", sha1.Sum([]byte(machine+"127.0.0.1"+n.port+"alice"))),
 			}}
 			theirs, log := f.runOpenSSH(t, askpass)
 			ours, messages := f.runDialer(t)
