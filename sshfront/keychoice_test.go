@@ -22,6 +22,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/pubkey"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -148,6 +149,30 @@ func TestCertificateIsTreatedAsUnderlyingKey(t *testing.T) {
 	if c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("bob", ssh.PublicKeys(in))); err == nil {
 		c.Close()
 		t.Error("a short RSA key got in with a certificate")
+	}
+}
+
+func TestPostQuantumKeyAndItsCertificatesLogIn(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	key, authority := rig.PostQuantumKey("alice"), rig.PostQuantumKey("authority")
+	plain, pair := pubkey.Of(key.PublicKey()).Print, pubkey.PairFingerprint(authority.PublicKey(), "alice")
+	commands := fronttest.CertifiedTeamCommands("alice")
+	for _, listed := range []id.Fingerprint{plain, pair} {
+		commands = append(commands, fsm.AssignKey{Who: testkey.ID("alice"), Key: listed}, fsm.Allow{Identity: listed.Own()})
+	}
+	for _, c := range commands {
+		w.MustApply(w.N1.Inc, c)
+	}
+	daily := rig.PostQuantumKey("monday")
+	cert := &ssh.Certificate{Key: daily.PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{"alice"}, ValidBefore: ssh.CertTimeInfinity}
+	h.Must(rig.SignCertificate(cert, authority))
+	certified, err := ssh.NewCertSigner(cert, daily)
+	h.Must(err)
+	for want, signer := range map[id.Fingerprint]ssh.Signer{plain: key, pair: certified, fronttest.PairKey("alice"): fronttest.Certify(t, daily)} {
+		if got, err := logInWithSigners(h, "SSH-2.0-OpenSSH_10.7", "alice", []ssh.Signer{signer}); err != nil || got != want.Own() {
+			t.Errorf("%s is known as %s, want %s: %v", signer.PublicKey().Type(), got, want, err)
+		}
 	}
 }
 

@@ -42,6 +42,9 @@ func (c *call) beginAudit(ctx context.Context) error {
 	if c.audit.input != "" {
 		c.audit.command += " < " + c.audit.input
 	}
+	if len(c.audit.command) > audit.MaxCommand { // one post-quantum key is longer than the limit
+		c.audit.command = pubkey.Abbreviate(c.audit.command)
+	}
 	c.audit.command = c.sanitizeForAudit(c.audit.command, c.audit.name+" "+omissionMark, audit.MaxCommand)
 	err := c.proposeAuditEntry(ctx)
 	var e *cli.Error

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
 	"moniker/fsm"
@@ -18,6 +19,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/keycode"
+	"moniker/test/support/rig"
 	"moniker/transport"
 )
 
@@ -224,6 +226,18 @@ func TestSecretsAreRedactedFromAuditAndLog(t *testing.T) {
 	}
 	if strings.Count(log.String(), "\n") != len(want) {
 		t.Errorf("the log has other commands:\n%s", log)
+	}
+}
+
+func TestAuditHasFingerprintOfKeyThatIsTooLongForIt(t *testing.T) {
+	f := newAuditedCluster(t)
+	key := rig.PostQuantumKey("bob").PublicKey()
+	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))) + " laptop"
+	got := f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add", line}})
+	entries := f.State.AuditLog().Entries()
+	want := "allow add 'ssh-mldsa44-ed25519 " + ssh.FingerprintSHA256(key) + " laptop'"
+	if got.exit != 0 || len(entries) == 0 || entries[len(entries)-1].Command != want {
+		t.Errorf("the result is %+v, and the audit log has\n%+v, want\n%s", got, entries, want)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // LoginAlgorithms returns the signature algorithms with which a client can log in.
 func LoginAlgorithms() []string {
 	return []string{
-		ssh.KeyAlgoED25519, ssh.KeyAlgoSKED25519, ssh.KeyAlgoSKECDSA256,
+		ssh.KeyAlgoED25519, ssh.KeyAlgoMLDSA44Ed25519, ssh.KeyAlgoSKED25519, ssh.KeyAlgoSKECDSA256,
 		ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521,
 		ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
 	}
@@ -24,6 +24,9 @@ func LoginAlgorithms() []string {
 // isLoginType reports whether keys or certificates of a type can log in.
 func isLoginType(kind string) bool {
 	base, _, _ := strings.Cut(kind, certificateSuffix)
+	if kind == ssh.CertAlgoMLDSA44Ed25519 { // its name has another suffix
+		base = ssh.KeyAlgoMLDSA44Ed25519
+	}
 	return base == ssh.KeyAlgoRSA || slices.Contains(LoginAlgorithms(), base) || slices.Contains(LoginAlgorithms(), base+"@openssh.com")
 }
 

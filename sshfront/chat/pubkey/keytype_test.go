@@ -80,11 +80,42 @@ func TestWrappedKeyOfUnusableTypeHasFingerprintOfSSHKeygen(t *testing.T) {
 func TestCertificateAndFingerprintOfUnusableTypeAreRejectedByName(t *testing.T) {
 	kind, data := readTestKey(t, "dsa-cert.pub")
 	assertSkipped(t, formatKeyLine(kind, data)+" a@b", kind)
-	assertSkipped(t, "256 "+newEd25519TestKey(1).print+" a@b (MLDSA44-ED25519)", "MLDSA44-ED25519")
+	assertSkipped(t, "256 "+newEd25519TestKey(1).print+" a@b (MLDSA87-P384)", "MLDSA87-P384")
+}
+
+func TestPostQuantumKeyIsAcceptedInEveryForm(t *testing.T) {
+	const fingerprint = "SHA256:XbEEkHh/fHzegjRNHMWb1mCcY2FPns6Iqsc0QG/kMOc" // as ssh-keygen -l prints it
+	for file, shortName := range map[string]string{"mldsa.pub": "MLDSA44-ED25519", "mldsa-cert.pub": "MLDSA44-ED25519-CERT"} {
+		kind, data := readTestKey(t, file)
+		line, key := formatKeyLine(kind, data)+" a@b", testKey{data: base64.StdEncoding.EncodeToString(data)}
+		for _, form := range []string{
+			line, "no-user-rc " + line, key.puttyFormat("a@b"), kind + "\n" + key.wrappedBase64(72) + "\na@b",
+			"512 " + fingerprint + " a@b (" + shortName + ")",
+		} {
+			keys, err := ParseNamed("ann " + form)
+			if err != nil || len(keys) != 1 || keys[0].Print != fingerprint || keys[0].Comment != "a@b" || keys[0].Check() != nil {
+				t.Errorf("%.80s\nis %+v, %v", form, keys, err)
+			}
+		}
+		if keys, err := ParseWords(strings.Fields(line + " " + line)); err != nil || len(keys) != 2 {
+			t.Errorf("the words of %s, twice, are %s", file, summarizeParseResult(keys, err))
+		}
+	}
+}
+
+func TestAbbreviateReplacesOnlyValidKeys(t *testing.T) {
+	key := newEd25519TestKey(1)
+	text := "AAAAH '" + key.data + "' " + key.data[:40]
+	if got, want := Abbreviate(text), "AAAAH '"+key.print+"' "+key.data[:40]; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }
 
 func TestDamagedKeyOfUsableTypeIsAnError(t *testing.T) {
-	for _, kind := range []string{ssh.KeyAlgoED25519, ssh.KeyAlgoRSA, ssh.KeyAlgoSKED25519, ssh.CertAlgoED25519v01, ssh.CertAlgoSKECDSA256v01} {
+	for _, kind := range []string{
+		ssh.KeyAlgoED25519, ssh.KeyAlgoRSA, ssh.KeyAlgoSKED25519, ssh.KeyAlgoMLDSA44Ed25519,
+		ssh.CertAlgoED25519v01, ssh.CertAlgoSKECDSA256v01, ssh.CertAlgoMLDSA44Ed25519,
+	} {
 		line := formatKeyLine(kind, ssh.Marshal(struct{ Type, Key string }{kind, "too short"}))
 		if keys, err := Parse(line); err == nil || !strings.Contains(err.Error(), "damaged") {
 			t.Errorf("%s\nis %s", line, summarizeParseResult(keys, err))

@@ -27,12 +27,13 @@ const (
 )
 
 var (
-	keyType = regexp.MustCompile(`^(ssh-(rsa|dss|ed25519)|(sk-)?ecdsa-sha2-nistp\d+|sk-ssh-ed25519)(-cert-v01)?(@openssh\.com)?$`)
+	keyType = regexp.MustCompile(`^(ssh-(rsa|dss|(mldsa44-)?ed25519)|(sk-)?ecdsa-sha2-nistp\d+|sk-ssh-ed25519)(-cert(-v01)?)?(@openssh\.com)?$`)
 	// fingerprintLine matches a SHA256 fingerprint, optionally in the format of ssh-keygen -l. The submatches are the
 	// bit size, digest and comment, the text in parentheses at the end, and the key type in that text.
 	fingerprintLine = regexp.MustCompile(`^(?:(\d+) )?(?i:SHA256):([A-Za-z0-9+/]{43})=?(?: (.*?))??( \(([A-Z0-9-]+?)(?:-SK)?(?:-CERT)?\))?$`)
 	// keyFragment matches the start of a fingerprint or of key data, even if the rest is damaged.
 	keyFragment   = regexp.MustCompile(`(?i:SHA256|MD5):|\bAAAA[A-Z][A-Za-z0-9+/]{3}|-- ?BEGIN `)
+	keyData       = regexp.MustCompile(`\bAAAA[A-Za-z0-9+/]+=*`)
 	commentHeader = regexp.MustCompile(`(?i)(?:^|\s)Comment: ?(.*)`)
 )
 
@@ -43,6 +44,16 @@ func Resembles(text string) bool {
 		return strings.Contains(strings.ToUpper(words[0]), "SHA256:") || strings.HasPrefix(words[0], "MD5:")
 	}
 	return HasPrivate(text) || keyFragment.MatchString(text) || slices.ContainsFunc(words, keyType.MatchString)
+}
+
+// Abbreviate returns text with a fingerprint in place of the data of each key or certificate.
+func Abbreviate(text string) string {
+	return keyData.ReplaceAllStringFunc(text, func(data string) string {
+		if pub := decodeBase64Key([]string{data}); pub != nil {
+			return string(Of(pub).Print)
+		}
+		return data
+	})
 }
 
 // sanitizeInput strips escape sequences and invisible characters, and converts tabs to spaces.
@@ -191,7 +202,7 @@ func keyFromFingerprintMatch(m []string) Key {
 		k.Comment = strings.TrimSpace(m[3] + m[4])
 	case m[5] == "RSA":
 		k.unusableReason = describeWeakRSAKey(bits)
-	case !slices.Contains([]string{"", "ECDSA", "ED25519"}, m[5]):
+	case !slices.Contains([]string{"", "ECDSA", "ED25519", "MLDSA44-ED25519"}, m[5]):
 		k.unusableReason = describeUnusableType(m[5])
 	}
 	if k.Comment == "no comment" {

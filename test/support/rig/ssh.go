@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/sha512"
 	"errors"
 	"net"
 	"time"
@@ -21,6 +22,19 @@ func PrivateKey(user string) ed25519.PrivateKey {
 // Key returns the key of a test user as an ssh.Signer.
 func Key(user string) ssh.Signer {
 	key, _ := ssh.NewSignerFromKey(PrivateKey(user)) // cannot fail for an Ed25519 key
+	return key
+}
+
+// PostQuantumPrivateKey returns a user's key of the type mldsa44-ed25519. A name always has the same key.
+func PostQuantumPrivateKey(user string) *ssh.CompositePrivateKey {
+	seeds := sha512.Sum512([]byte(user))
+	key, _ := ssh.NewCompositePrivateKey(ssh.KeyAlgoMLDSA44Ed25519, seeds[:]) // cannot fail for two seeds of 32 bytes
+	return key
+}
+
+// PostQuantumKey returns the signer for PostQuantumPrivateKey.
+func PostQuantumKey(user string) ssh.Signer {
+	key, _ := ssh.NewSignerFromKey(PostQuantumPrivateKey(user)) // cannot fail for a composite key
 	return key
 }
 

@@ -308,7 +308,10 @@ func (d *Dialer) Wait() {
 // have no host certificates. If c allows none, the result is an algorithm that no node offers.
 func hostKeyAlgorithms(c config) []string {
 	var allowed []string
-	for _, name := range []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256} {
+	for _, name := range []string{
+		ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
+		ssh.KeyAlgoMLDSA44Ed25519,
+	} {
 		if c.allows("hostkeyalgorithms", name) {
 			allowed = append(allowed, name)
 		}

@@ -89,7 +89,7 @@ func fallbackConfig(t target, o Options) config {
 		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
 	if o.Key() == "" { // this is not OpenSSH's order, and it must not change, because a user with several keys would then log in as another user
-		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
+		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa", "~/.ssh/id_mldsa44_ed25519"}
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package sshclient
 
 import (
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -9,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/support/rig"
 )
 
 func TestHostKeyIsConfirmedOnceAndRecordedUnderOneName(t *testing.T) {
@@ -193,6 +196,28 @@ func TestWithoutOpenSSHDialerUsesDefaultFiles(t *testing.T) {
 			t.Errorf("known_hosts has %q", got)
 		}
 		writeFile(t, home, ".ssh/id_ecdsa", privateKeyPEM(t, "a", ""))
+	}
+}
+
+// A user who gains a post-quantum key must stay in the account of their older key.
+func TestWithoutOpenSSHPostQuantumKeyIsOfferedLast(t *testing.T) {
+	home, n := t.TempDir(), fakeNode{key: "host"}.start(t)
+	block, err := ssh.MarshalPrivateKey(rig.PostQuantumPrivateKey("ann"), "")
+	must(t, err)
+	writeFile(t, home, ".ssh/id_mldsa44_ed25519", string(pem.EncodeToMemory(block)))
+	writeFile(t, home, ".ssh/known_hosts", n.knownHostsLine("host"))
+	t.Setenv("HOME", home)
+	t.Setenv("PATH", "")
+	t.Setenv("SSH_AUTH_SOCK", "")
+	for _, want := range []string{"ann with ssh-mldsa44-ed25519", "ann with a"} {
+		nodes, err := Resolve("ann@"+n.address, Options{})
+		must(t, err)
+		d, err := nodes.Dialer(&fakePrompter{})
+		must(t, err)
+		if login, err := dialAndClose(t, d, n.address, n); login != want {
+			t.Errorf("got %q, want %q: %v", login, want, err)
+		}
+		writeFile(t, home, ".ssh/id_rsa", privateKeyPEM(t, "a", ""))
 	}
 }
 
