@@ -33,7 +33,9 @@ func demoCommand(s cmdio.Streams) *cobra.Command {
 		"Nicknames, messages and the host key are kept for the next run.\n\n" +
 		"In a terminal, the demo has a prompt with these commands:\n\n" +
 		demo.CommandList("  ") +
-		"\nTo repeat a run of chaos, add its seed: chaos 30s 4711"
+		"\nchaos ends with the longest time without a majority, measured by a read every\n" +
+		"50 ms. It then says what became of the nicknames, and whether all nodes agree.\n" +
+		"To repeat a run of chaos, add its seed: chaos 30s 4711"
 	cmd.Example = "  moniker demo\n" +
 		"  moniker demo --dir demo5 --nodes 5 --ssh-port 2301"
 	flags := cmd.Flags()

@@ -17,6 +17,8 @@ const (
 	probeTimeout     = 1500 * time.Millisecond
 )
 
+const longChaosHint = "For rivals who fight over nicknames, and a verdict: go run ./test/chaos\n"
+
 // chaosStep injects a fault into a node or undoes a fault.
 type chaosStep struct {
 	node int
@@ -70,7 +72,8 @@ func nextChaosStep(r *rand.Rand, n int, faulty map[int]fault) chaosStep {
 }
 
 // runChaos injects random faults into a minority of the nodes for the given duration. It then undoes every fault and
-// prints the longest time without a successful quorum read. Seed 0 selects a random seed.
+// prints the longest time without a successful quorum read, and what became of the nicknames. Seed 0 selects a random
+// seed.
 func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed uint32) {
 	for _, n := range c.currentView().nodes {
 		if n.removed {
@@ -78,7 +81,8 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 			return
 		}
 	}
-	if p := c.currentView(); !isFaultFree(p) || p.leaderIndex() < 0 {
+	view := c.currentView()
+	if !isFaultFree(view) || view.leaderIndex() < 0 {
 		c.printf("chaos requires that all nodes are up and connected and one of them leads.\n")
 		return
 	}
@@ -90,6 +94,7 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 	defer cancel()
 	c.setCancelChaos(cancel)
 	c.printf("chaos for %s with seed %d. To end it: Ctrl-C\n", render.Ago(duration), seed)
+	owners := c.beginOwnerSurvey(ctx, view.leaderIndex())
 	var watching sync.WaitGroup
 	probing, stop := context.WithCancel(ctx)
 	defer watching.Wait()
@@ -97,13 +102,14 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 	var worst time.Duration
 	watching.Go(func() { worst = c.measureLongestOutage(probing) })
 
-	began, faulty := time.Now(), map[int]fault{}
+	began, faulty, faults := time.Now(), map[int]fault{}, 0
 	apply := func(s chaosStep) {
 		c.printf("%6.1f s  %s\n", time.Since(began).Seconds(), s)
 		c.applyChaosStep(ctx, s)
 		delete(faulty, s.node)
 		if !s.undo {
 			faulty[s.node] = s.kind
+			faults++
 		}
 	}
 	for more := true; more; {
@@ -124,15 +130,30 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 	healed := c.waitForView(ctx, leaderTimeout, isConnected)
 	stop()
 	watching.Wait()
+	recovery := describeRecovery(c.currentView(), healed, worst)
+	c.finishOwnerSurvey(ctx, &owners)
 	c.setCancelChaos(nil)
-	switch {
-	case ctx.Err() != nil:
-	case !healed:
-		c.printf("chaos is over. %s\n", notConnectedMessage(c.currentView()))
-	default:
-		c.printf("chaos is over, and all nodes are connected.\nThe longest time without a majority was %.1f s, measured by a read every %d ms.\n",
-			worst.Seconds(), probeInterval.Milliseconds())
+	if ctx.Err() == nil {
+		c.printf("%s%s%s", recovery, describeOwners(owners, faults, c.Dir), longChaosHint)
 	}
+}
+
+// describeRecovery returns the lines that say whether the cluster has recovered from a chaos run. healed reports
+// whether the running nodes have reconnected.
+func describeRecovery(p clusterView, healed bool, longestOutage time.Duration) string {
+	var stopped []int
+	for i, n := range p.nodes {
+		if n.state == down {
+			stopped = append(stopped, i)
+		}
+	}
+	switch {
+	case !healed:
+		return fmt.Sprintf("chaos is over. %s\n", notConnectedMessage(p))
+	case len(stopped) > 0:
+		return fmt.Sprintf("chaos is over. Not running: %s.\n", p.joinNames(stopped))
+	}
+	return fmt.Sprintf("chaos is over, and all nodes are connected.\nThe longest time without a majority was %.1f s.\n", longestOutage.Seconds())
 }
 
 // isFaultFree reports whether all nodes are up and no link is cut.

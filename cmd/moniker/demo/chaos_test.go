@@ -77,6 +77,23 @@ func TestCtrlCStopsChaosButNotDemo(t *testing.T) {
 	})
 }
 
+func TestChaosSaysThatAllNodesAreConnectedOnlyIfTheyAre(t *testing.T) {
+	for _, c := range []struct {
+		n2     nodeState
+		healed bool
+		want   string
+	}{
+		{up, true, "chaos is over, and all nodes are connected.\nThe longest time without a majority was 0.6 s.\n"},
+		{down, true, "chaos is over. Not running: n2.\n"},
+		{unreachable, false, "chaos is over. Not connected after 10 s: n2.\n"},
+	} {
+		view := clusterView{nodes: []nodeView{{name: "n1"}, {name: "n2", state: c.n2}, {name: "n3"}}}
+		if got := describeRecovery(view, c.healed, 600*time.Millisecond); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }

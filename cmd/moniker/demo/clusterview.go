@@ -176,6 +176,11 @@ func (v clusterView) joinNames(indexes []int) string {
 	for _, i := range indexes {
 		names = append(names, v.nodes[i].name)
 	}
+	return joinWithAnd(names)
+}
+
+// joinWithAnd formats names as a list, such as "alice, bob and carol".
+func joinWithAnd(names []string) string {
 	if n := len(names); n > 1 {
 		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
 	}

@@ -182,7 +182,8 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	})
 	s.sendKeys("\x03")
 	s.expect(`n3 reconnected\r`)
-	s.expect(`chaos is over, and all nodes are connected\.\r\nThe longest time without a majority was \d+\.\d s,`)
+	s.expect(`chaos is over, and all nodes are connected\.\r\nThe longest time without a majority was \d+\.\d s\.\r\n` +
+		`No nickname had an owner before or after the chaos\. .*\r\nAll 3 nodes agree on the owners\.\r\nFor rivals `)
 	s.expect(all)
 
 	s.sendKeys("pause 3\r")

@@ -278,6 +278,7 @@ type nodeStatus struct {
 	Name      string
 	Voter     bool
 	Reachable bool
+	Applied   uint64 `json:"applied_index"`
 }
 
 // awaitStableCluster waits until the cluster has a leader and a quorum, and every new node is a voter. Until then,
