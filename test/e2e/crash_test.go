@@ -53,8 +53,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	if marker <= old || marker != new-1 {
 		t.Errorf("the marker is in row %d, between %d and %d wanted:\n%s", marker, old, new, alice.screenText())
 	}
-	alice.sendLine("I am back")
-	bob.waitForMessage("alice", "I am back", waitTimeout)
+	alice.postAfterLogin("I am back", bob.showsMessage("alice", "I am back"))
 	bob.assertMessageOnce("alice", "yes")
 
 	d.restartNode(t, leader)

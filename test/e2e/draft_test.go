@@ -21,7 +21,7 @@ func TestDraftOutlivesKilledClient(t *testing.T) {
 	greta.assertShown("What you had typed for #lobby when your connection was lost is in your prompt.")
 	greta.typeKeys("\x1b[F") // Press End first, because text typed straight away would not be appended to the restored draft.
 	greta.typeKeys("ne\r")
-	greta.waitForMessage("greta", "half a line", waitTimeout)
+	greta.waitForFirstPost("half a line", greta.showsMessage("greta", "half a line"))
 	greta.waitForPrompt("#lobby greta>")
 }
 

@@ -205,8 +205,7 @@ func testClientFault(t *testing.T, fault clientFault, i int, name string) {
 			p.waitForExitWithin(waitTimeout + time.Since(injectedAt))
 		}
 	}
-	reconnected.sendLine("the end of " + name)
-	rig.Eventually(t, waitTimeout, "the judge hears the end", func() bool { return observer.count(absent.name, "the end of "+name) == 1 })
+	reconnected.postAfterLogin("the end of "+name, observer.hasOnce(absent.name, "the end of "+name))
 	for _, p := range []faultyUser{returning, absent} {
 		if strings.Contains(observer.Out.String(), "ghost of "+p.name) {
 			t.Errorf("the ghost of %s has spoken", p.name)
@@ -236,7 +235,7 @@ func (w *faultCluster) logInAndPost(t *testing.T, m *machine, name, node string)
 	t.Helper()
 	p, _ := w.logInTimed(t, m, name, node)
 	p.sendLine(name + " is here")
-	rig.Eventually(t, waitTimeout, "the judge hears "+name, func() bool { return sharedCluster.observer.count(name, name+" is here") == 1 })
+	sharedCluster.observer.waitForMessage(p, name+" is here")
 	n := w.mustSnapshotNicks(t).names[name]
 	if n.State != "held" || len(n.Sessions) != 1 || n.Sessions[0].Node != node {
 		t.Fatalf("%s is %+v", name, n)
@@ -309,8 +308,7 @@ func testReconnect(t *testing.T, fault clientFault, m *machine, p faultyUser, ho
 		}
 		reconnected.assertShown("Welcome back, " + p.name + ".")
 		text := fmt.Sprintf("back %d of %s", i, p.name)
-		reconnected.sendLine(text)
-		rig.Eventually(t, waitTimeout, "the judge hears "+text, func() bool { return observer.count(p.name, text) == 1 })
+		reconnected.postAfterLogin(text, observer.hasOnce(p.name, text))
 		if n := w.mustSnapshotNicks(t).names[p.name]; !fault.killsSSH && !n.hasSession(p.staleSession) && time.Since(lastHealthyAt) < minDeadConnLifetime {
 			t.Errorf("%s has no ghost any more: %+v", p.name, n)
 		}
@@ -323,7 +321,7 @@ func testReconnect(t *testing.T, fault clientFault, m *machine, p faultyUser, ho
 	for i := range recapMessages + 1 {
 		text := fmt.Sprintf("late word %d of %s", i, p.name)
 		last.sendLine(text)
-		rig.Eventually(t, waitTimeout, "the judge hears "+text, func() bool { return observer.count(p.name, text) == 1 })
+		observer.waitForMessage(last, text)
 	}
 	gone := timeBounds{after: injectedAt}
 	for gone.by.IsZero() {

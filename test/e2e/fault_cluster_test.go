@@ -348,6 +348,17 @@ func (c *observerClient) count(author, text string) int {
 	return len(line.FindAllString(c.Out.String(), -1))
 }
 
+// hasOnce returns a condition that is true if a message has arrived exactly once.
+func (c *observerClient) hasOnce(author, text string) func() bool {
+	return func() bool { return c.count(author, text) == 1 }
+}
+
+// waitForMessage waits until a message of the terminal's user has arrived exactly once.
+func (c *observerClient) waitForMessage(from *terminal, text string) {
+	from.t.Helper()
+	from.waitUntil("the observer receives "+text, c.hasOnce(from.name, text))
+}
+
 // seqNumbers returns the sequence numbers of the received messages in order of arrival.
 func (c *observerClient) seqNumbers() []int {
 	c.mu.Lock()

@@ -202,7 +202,7 @@ func testStoppedNode(t *testing.T) {
 	dora, _ := w.logInTimed(t, at, "dora", leader)
 	observer := w.startObserver(t, w.net.addMachine(t, "judge"), "judge", away, "-T")
 	alice.sendLine("before")
-	rig.Eventually(t, waitTimeout, "the judge hears alice", func() bool { return observer.count("alice", "before") == 1 })
+	observer.waitForMessage(alice, "before")
 	alice.typeKeys("and if not, shall I")
 	alice.waitForPrompt("#lobby alice> and if not, shall I")
 	token := w.mustSnapshotNicks(t).names["alice"].Token
@@ -238,8 +238,7 @@ func testStoppedNode(t *testing.T) {
 	if now := w.mustSnapshotNicks(t).names["alice"]; now.Token != token || now.State != "held" {
 		t.Errorf("alice is %+v, want it under token %s", now, token)
 	}
-	reconnected.sendLine("after")
-	rig.Eventually(t, waitTimeout, "the judge hears alice again", func() bool { return observer.count("alice", "after") == 1 })
+	reconnected.postAfterLogin("after", observer.hasOnce("alice", "after"))
 	if observer.Out.Has("shall I") {
 		t.Error("a draft was said")
 	}
@@ -317,8 +316,7 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 		t.Errorf("alice was back in %s", took)
 	}
 	reconnected.assertShown("Welcome back, alice.")
-	reconnected.sendLine("I am on the other side")
-	rig.Eventually(t, waitTimeout, "the others go on", func() bool { return c.observer.count("alice", "I am on the other side") == 1 })
+	reconnected.postAfterLogin("I am on the other side", c.observer.hasOnce("alice", "I am on the other side"))
 	c.alice.waitFor(c.homeNode+" cannot reach a majority. What you type waits here, unsent.", timeLeft(cutOff, partitionNoticeLimit+took))
 	c.alice.waitFor(" | "+c.homeNode+": no majority for ", waitTimeout)
 	c.alice.sendLine(waiting[1])
@@ -336,16 +334,16 @@ func (c *isolatedNode) testLongPartition(t *testing.T) {
 	c.alice.waitForPrompt("#lobby alice> " + waiting[0])
 	c.dora.waitForPrompt("#lobby dora> nobody is to say this for me")
 	reconnected.sendLine("nothing went out by itself")
-	rig.Eventually(t, waitTimeout, "the others go on", func() bool { return c.observer.count("alice", "nothing went out by itself") == 1 })
+	c.observer.waitForMessage(reconnected, "nothing went out by itself")
 	for i, line := range waiting {
 		c.checkNotPosted(t, waiting[i:], "it was of a session that had ended, and went out by itself")
 		c.alice.waitForPrompt("#lobby alice> " + line)
 		c.alice.confirmHeldLine()
-		rig.Eventually(t, waitTimeout, line+" is said now", func() bool { return c.observer.count("alice", line) == 1 })
+		c.observer.waitForMessage(c.alice, line)
 	}
 	c.dora.typeKeys("\x15")
 	c.dora.sendLine("dora goes on")
-	rig.Eventually(t, waitTimeout, "dora goes on", func() bool { return c.observer.count("dora", "dora goes on") == 1 })
+	c.observer.waitForMessage(c.dora, "dora goes on")
 	for _, posted := range append(waiting, "I am on the other side", "nothing went out by itself") {
 		c.checkPostedOnce(t, posted)
 		c.alice.waitForMessage("alice", posted, waitTimeout)
@@ -407,7 +405,7 @@ func (c *isolatedNode) tryShortPartition(t *testing.T, line string) bool {
 	switch {
 	case out:
 		c.alice.assertMessageOnce("alice", line)
-		rig.Eventually(t, waitTimeout, "the others hear it", func() bool { return c.observer.count("alice", line) == 1 })
+		c.observer.waitForMessage(c.alice, line)
 	case took < nodeLeaseTTL/2:
 		t.Fatalf("what waited for %s did not go out by itself; the screen is\n%s", took, c.alice.screenText())
 	default:

@@ -27,8 +27,7 @@ func TestUserAddsAndRemovesSecondKey(t *testing.T) {
 	phone.sendLine(code[1])
 	phone.waitFor("This key now logs in as alice.", waitTimeout)
 	phone.waitForPrompt("#lobby alice>")
-	phone.sendLine("it is me")
-	alice.waitForMessage("alice", "it is me", waitTimeout)
+	phone.postAfterLogin("it is me", alice.showsMessage("alice", "it is me"))
 	owner := runAdminJSON[nickJSON](t, d, "nick", "show", "alice").Owner
 	if want := fingerprint(t, d.path("keys", "alice.pub")); owner != want {
 		t.Errorf("alice is %s's, want %s", owner, want)
@@ -86,12 +85,10 @@ func TestSessionsShareOpenSSHControlMaster(t *testing.T) {
 	one, two := newTerminal(t, "yan", d.env, onMaster...), newTerminal(t, "yan", d.env, onMaster...)
 	one.waitForPrompt("#lobby yan>")
 	two.waitForPrompt("#lobby yan>")
-	one.sendLine("one of two")
-	two.waitForMessage("yan", "one of two", waitTimeout)
+	one.postAfterLogin("one of two", two.showsMessage("yan", "one of two"))
 	one.typeKeys("\x04")
 	one.waitFor("Bye.", waitTimeout)
-	two.sendLine("still here")
-	two.waitForMessage("yan", "still here", waitTimeout)
+	two.postAfterLogin("still here", two.showsMessage("yan", "still here"))
 	if master.Ended() {
 		t.Errorf("the master has ended: %s", master.Err.String())
 	}

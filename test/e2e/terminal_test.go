@@ -81,6 +81,14 @@ func (p *terminal) waitFor(s string, timeout time.Duration) {
 	}
 }
 
+// waitUntil waits for an effect of what the user has typed, and prints the user's screen if it does not occur.
+func (p *terminal) waitUntil(what string, ok func() bool) {
+	p.t.Helper()
+	if !rig.WaitUntil(waitTimeout, ok) {
+		p.t.Fatalf("not within %s: %s; the screen of %s is\n%s", waitTimeout, what, p.name, p.screenText())
+	}
+}
+
 // waitForPrompt waits until the last row of the screen equals prompt.
 func (p *terminal) waitForPrompt(prompt string) {
 	p.t.Helper()
@@ -119,6 +127,30 @@ func (p *terminal) sendLine(line string) {
 	p.typeKeys(line + "\r")
 }
 
+// postAfterLogin sends the first line of a login, and waits until isPosted returns true.
+func (p *terminal) postAfterLogin(line string, isPosted func() bool) {
+	p.t.Helper()
+	p.sendLine(line)
+	p.waitForFirstPost(line, isPosted)
+}
+
+// waitForFirstPost waits until isPosted returns true for the first line of a login. If the user has another session, a
+// draft or several places, the node holds a line that overtakes the receipt for the first prompt. A test cannot see that
+// receipt, and a busy machine can delay it without limit. If the node says that it holds the line for this reason,
+// waitForFirstPost confirms the line as a user would.
+func (p *terminal) waitForFirstPost(line string, isPosted func() bool) {
+	p.t.Helper()
+	p.waitUntil(line+" is posted", func() bool {
+		if isPosted() {
+			return true
+		}
+		if p.screenContains("Not sent, because you typed it before you saw that you are in") && strings.HasSuffix(p.lastRow(), "> "+line) {
+			p.confirmHeldLine() // This may be repeated, because an Enter does not count before the receipt for the notice.
+		}
+		return false
+	})
+}
+
 // confirmHeldLine presses Enter after the half second without an Enter that a held line requires. The screen must
 // already show the effect of the previous Enter.
 func (p *terminal) confirmHeldLine() {
@@ -140,10 +172,15 @@ func (p *terminal) countMessages(author, text string) int {
 	return n
 }
 
+// showsMessage returns a condition that is true if a message with the given author and text is on the screen.
+func (p *terminal) showsMessage(author, text string) func() bool {
+	return func() bool { return p.countMessages(author, text) > 0 }
+}
+
 // waitForMessage waits until a message with the given author and text is on the screen.
 func (p *terminal) waitForMessage(author, text string, timeout time.Duration) {
 	p.t.Helper()
-	if !rig.WaitUntil(timeout, func() bool { return p.countMessages(author, text) > 0 }) {
+	if !rig.WaitUntil(timeout, p.showsMessage(author, text)) {
 		p.t.Fatalf("%s does not hear %q of %s within %s; the screen is\n%s", p.name, text, author, timeout, p.screenText())
 	}
 }

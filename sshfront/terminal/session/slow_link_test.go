@@ -159,6 +159,23 @@ func TestAnswerToFirstPromptMayOvertakeItsReceipt(t *testing.T) {
 	})
 }
 
+func TestAnswerToFirstPromptReturnsIfItsReceiptIsTooLate(t *testing.T) {
+	withSlowLink(t, 0, func(r *testEnv, _ *client) {
+		carol := connectCarol(r, 700*time.Millisecond, nil)
+		defer carol.hangUp()
+		for !strings.Contains(carol.out.String(), "carol> ") {
+			time.Sleep(time.Millisecond)
+		}
+		carol.typeAndWait("back\r", settleTime)
+		r.checkPosted(t, carol, "#ops", "news")
+		if !strings.Contains(carol.out.String(), "Not sent, because you typed it before you saw that you are in #ops.") {
+			t.Errorf("carol was shown\n%s", carol.out.String())
+		}
+		carol.typeAndWait("\r", settleTime)
+		r.checkPosted(t, carol, "#ops", "news|back")
+	})
+}
+
 func TestLineTypedDuringSlowLoginIsHeldBack(t *testing.T) {
 	for _, roundTrip := range []time.Duration{slowRTT, verySlowRTT} {
 		withSlowLink(t, 0, func(r *testEnv, _ *client) {
