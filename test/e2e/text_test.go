@@ -142,6 +142,7 @@ type opsWriter struct {
 
 func (c opsClients) writers() []opsWriter {
 	typeLines := func(p *terminal) {
+		p.sendLine("/join #ops") // Lines behind this switch are not held if they overtake the receipt for the first prompt.
 		for _, line := range hardLines {
 			p.sendLine(line)
 		}
