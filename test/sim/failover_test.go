@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"moniker/cluster/store"
 )
 
 // newLANCluster returns a cluster with round trips of 2 ms.
@@ -41,6 +43,21 @@ func measureFailover(t *testing.T, c *Cluster, leader *Node, fault func()) (time
 		t.Fatal(o.err)
 	}
 	return time.Since(began), follower.Counts().Term - term
+}
+
+func TestElectionStoresNoVote(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newLANCluster(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		measureFailover(t, c, leader, leader.Crash)
+		for _, n := range c.Others(leader) {
+			if candidate, err := n.disk.Get([]byte("LastVoteCand")); !store.IsMissingKey(err) {
+				t.Errorf("%s has stored a vote for %q, %v", n.Name, candidate, err)
+			}
+		}
+	})
 }
 
 func TestKilledLeaderIsReplacedWithinFewRoundTrips(t *testing.T) {

@@ -72,6 +72,25 @@ func TestIdleLeaderWithoutMajorityStepsDown(t *testing.T) {
 	}
 }
 
+func TestShortSilenceOfIdleLeaderCausesNoElection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		term := leader.Counts().Term
+		for trial := range 12 {
+			idleFor(trial)
+			c.Isolate(leader)
+			time.Sleep(255 * time.Millisecond) // virtual time
+			c.Net.HealAll()
+		}
+		if now := c.Leader().Counts().Term; now != term {
+			t.Errorf("the term rose from %d to %d", term, now)
+		}
+	})
+}
+
 // Only the followers' responses are lost, so they elect nobody, and the leader's Raft believes that it has a majority.
 func TestIdleLeaderWithoutResponsesConfirmsNoReadAndRenewsNoLease(t *testing.T) {
 	t.Parallel()

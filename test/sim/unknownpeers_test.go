@@ -109,6 +109,23 @@ func TestNewNodeDisconnectsUnknownPeerAfterLearningMembers(t *testing.T) {
 	})
 }
 
+func TestRaftConnectionThatStallsWithinFrameIsClosed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 2)
+		defer c.Close()
+		port := c.openPeerPort("sender", c.Nodes[1].key)
+		defer port.Close()
+		conn, err := raftpeer.Dial(port, c.Nodes[0].addr())
+		c.must(err)
+		_, err = conn.(*transport.RepeatConn).Conn.Write([]byte{0, 0}) // the start of a frame's length
+		c.must(errors.Join(err, conn.SetReadDeadline(time.Now().Add(6*time.Second))))
+		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the connection is still open: %v", err)
+		}
+	})
+}
+
 // Slow joins run back to back, so that a join is in progress when the node rechecks its connections from unknown
 // peers.
 func TestJoiningNodeIsNotDisconnectedAsUnknownPeer(t *testing.T) {

@@ -22,7 +22,7 @@ const (
 	takeOverTimeout = 1500 * time.Millisecond // time allowed for the new leader to start its term
 	chooseTimeout   = 1500 * time.Millisecond // time allowed for a successor to catch up and dial the other voters
 	quiesceTimeout  = time.Second             // time allowed for the in-flight entries to be applied here and stored by the successor
-	deposeTimeout   = time.Second             // time allowed for the successor to persist its term and vote
+	deposeTimeout   = time.Second             // time allowed for the successor to store its term
 )
 
 // Responses to peer.MsgLead. Existing values must never be renumbered.
