@@ -16,14 +16,7 @@ type intendedBreak struct {
 
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
 func intendedBreaks() []intendedBreak {
-	return []intendedBreak{
-		{"calls.txt", "a key moves: moniker admin team sync $file --confirm yves -o json", "A sync no longer moves a key"},
-		{"calls.txt", "a key moves: moniker admin team sync $file --dry-run -o json", "A sync no longer moves a key"},
-		{"calls.txt", "the principal returns: moniker admin team sync $file -o json", "admits a removed principal again"},
-		{"calls.txt", "zoe> /join #zoo ; soon gone ; /forget", "`/forget` is off unless you have set it"},
-		{"requests.txt", `102 {"do":"say","to":"judy","text":"a direct message","call":true}`, "in a DM is no longer ignored"},
-		{"metrics.txt", "moniker_clock_ahead_milliseconds", "`moniker_clock_ahead_milliseconds`"},
-	}
+	return nil
 }
 
 // compareWithIntent returns a message for each broken entry of a listing that is no intended break, and for each

@@ -15,6 +15,4 @@ func (c *callRecorder) recordRollCalls() {
 	c.sendLines("cora", "/join #roll", "here")
 	c.callSSH("rollcall", "--json --wait 1m roll $id").Want(c.t, 0, `"missing":[]`)
 	c.sendLines("alice", "/help push", "/help call")
-	c.sendLines("alice", "/call cora please answer")
-	c.callSSH("send", "--call --json @cora please answer").Want(c.t, 0, `"call":true`)
 }

@@ -54,6 +54,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.recordLevel5Calls()
 	c.recordLevel6Calls()
 	c.recordRollCalls()
+	c.recordLevel7Calls()
 	c.callLocalAdmin("status", "")
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")

@@ -43,6 +43,9 @@
 // topic. From 0.7.0 on, members have answered calls, and each snapshot has a meta.sum. record_level6_test.go generates
 // that data.
 //
+// From 0.8.0 on, members have called each other, one has kept their push topic through a lockout, and each log entry
+// has a checksum. record_level7_test.go generates that data. No key is retired, because a sync revokes it at once.
+//
 // The data contains the nodes' addresses, so tests take turns with each release's nodes. From 0.6.0 on, these are fixed
 // ports of 127.0.0.1, which must be free. The nodes of older releases need the loopback addresses 127.77.0.0/16.
 //

@@ -21,7 +21,7 @@ func TestRecordedDataHasCallsAndRetiredAndMovedKeys(t *testing.T) {
 	forEachRelease(t, releasesSince("0.6.0"), func(t *testing.T, r release) {
 		check := func(source string, s *fsm.State, prefix string) {
 			t.Run(source+" "+prefix, func(t *testing.T) {
-				checkLevel6Keys(t, s, prefix)
+				checkLevel6Keys(t, r, s, prefix)
 				checkLevel6Topics(t, r, s, prefix)
 				checkLevel6Calls(t, s, prefix)
 			})
@@ -38,7 +38,11 @@ func TestRecordedDataHasCallsAndRetiredAndMovedKeys(t *testing.T) {
 	})
 }
 
-func checkLevel6Keys(t *testing.T, s *fsm.State, prefix string) {
+// retiresKeys reports whether a sync of the release has left a removed key usable inside a certificate. Later releases
+// revoke such a key.
+func (r release) retiresKeys() bool { return r.level == 6 }
+
+func checkLevel6Keys(t *testing.T, r release, s *fsm.State, prefix string) {
 	key := func(name string) id.Fingerprint { return id.Fingerprint(fingerprint(prefix + "-" + name)) }
 	for _, want := range []struct {
 		key, owner string
@@ -51,6 +55,9 @@ func checkLevel6Keys(t *testing.T, s *fsm.State, prefix string) {
 		{"moved", "taker", false, 0},
 		{"refiled", "taker", false, 0},
 	} {
+		if !r.retiresKeys() {
+			want.cause = keyring.Revoked
+		}
 		got, _ := s.Keys().Key(key(want.key))
 		if got.Who != key(want.owner).Own() || got.Removed != want.removed || got.Cause != want.cause {
 			t.Errorf("the key is %+v, want %+v", got, want)
@@ -87,8 +94,12 @@ func checkLevel6Calls(t *testing.T, s *fsm.State, prefix string) {
 }
 
 // checkRecordedKeyChanges checks as which user the retired, revoked and moved keys log in.
-func checkRecordedKeyChanges(t *testing.T, n *node) {
+func checkRecordedKeyChanges(t *testing.T, rel release, n *node) {
 	t.Helper()
+	retiredExit := exitRefused
+	if rel.retiresKeys() {
+		retiredExit = 0
+	}
 	for _, prefix := range []string{"early", "late"} {
 		withCertificate := func(key string) rig.Result {
 			certified, err := certifyKey(rig.Key(key), prefix+"-holder@"+currentAuthority)
@@ -100,7 +111,7 @@ func checkRecordedKeyChanges(t *testing.T, n *node) {
 			must(t, err)
 			return r
 		}
-		withCertificate(prefix+"-retired").Want(t, 0)
+		withCertificate(prefix+"-retired").Want(t, retiredExit)
 		withCertificate(prefix+"-stolen").Want(t, 1)
 		sshExec(t, n.SSH, prefix+"-retired", "rooms").Want(t, 1)
 		if got, want := (clusterDriver{t, n}).identityOf(prefix+"-moved"), fingerprint(prefix+"-taker"); got != want {

@@ -95,13 +95,16 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 		checkRecordedPush(t, rel, nodes[2])
 	}
 	if rel.level >= 6 {
-		checkRecordedKeyChanges(t, nodes[0])
+		checkRecordedKeyChanges(t, rel, nodes[0])
 		checkRecordedCalls(t, nodes[1])
 		checkRecordedExposedTopics(t, rel, nodes[2])
 		checkRecordedHeldDrafts(t, nodes[0])
 	}
 	if slices.Contains(releasesSince("0.7.0"), rel) {
 		checkRecordedRollCalls(t, nodes[1])
+	}
+	if rel.level >= 7 {
+		checkRecordedDirectCalls(t, rel, nodes[2])
 	}
 }
 

@@ -7,8 +7,7 @@ import (
 
 // createLevel6Data adds these members to the team, and returns the new team:
 //
-//	holder  has certificates, the retired key "retired", and the key "stolen", which was retired and then revoked.
-//	        The removals have exposed their push topic
+//	holder  has certificates, and had the keys "retired" and "stolen". Their removal has exposed the push topic
 //	chief   is an operator. The team file has listed their keys "misfiled" and "refiled" under another nickname.
 //	        They have replaced their exposed push topic
 //	taker   has got the key "moved" from giver, who has left the team without any key, and "refiled" from chief
@@ -24,15 +23,14 @@ func (d clusterDriver) createLevel6Data(prefix string, team []string, accounts l
 		}
 		return all
 	}
-	sync := func(wantExit int, flags string, members ...string) {
+	sync := func(wantExit int, members ...string) {
 		d.t.Helper()
-		args := []string{"team", "sync", writeTeamFile(d.t, withPrefix(members...)...)}
-		d.n1.Admin(d.t, append(args, strings.Fields(flags)...)...).Want(d.t, wantExit)
+		d.n1.Admin(d.t, "team", "sync", writeTeamFile(d.t, withPrefix(members...)...)).Want(d.t, wantExit)
 	}
 	holder, chief, taker := prefix+"-holder", prefix+"-chief", prefix+"-taker"
 	certified := "holder holder@" + currentAuthority
 
-	sync(0, "", certified+" retired stolen", "chief misfiled refiled", "giver moved", "taker", "pager")
+	sync(0, certified+" retired stolen", "chief misfiled refiled", "giver moved", "taker", "pager")
 	d.runLocalAdmin("operator add " + chief)
 	d.runLocalAdmin("bot add " + prefix + "-pager")
 	d.sendLines(prefix+"-moved", "/msg pete sent before the key moved")
@@ -40,12 +38,13 @@ func (d clusterDriver) createLevel6Data(prefix string, team []string, accounts l
 	d.sendLines(chief, "/set push on")
 	accounts["topic of "+holder] = d.pushTopic(holder)
 
-	sync(0, "", certified, "chief misfiled refiled", "giver moved", "taker", "pager")
-	d.runLocalAdmin("key remove " + holder + " " + fingerprint(prefix+"-stolen"))
+	sync(0, certified, "chief misfiled refiled", "giver moved", "taker", "pager")
 	d.runLocalAdmin("key remove " + prefix + "-giver " + fingerprint(prefix+"-giver"))
-	sync(1, "", certified, "chief", "giver moved", "taker misfiled refiled", "pager") // The move needs consent.
+	sync(1, certified, "chief", "taker moved misfiled refiled", "pager") // A sync moves no key.
+	d.runLocalAdmin("key add " + taker + " " + fingerprint(prefix+"-moved"))
+	d.runLocalAdmin("key add " + taker + " " + fingerprint(prefix+"-refiled"))
 	final := []string{certified, "chief", "taker moved refiled", "pager"}
-	sync(0, "--confirm "+taker, final...)
+	sync(0, final...)
 	d.sendLines(chief, "/set push on")
 	accounts["topic of "+chief] = d.pushTopic(chief)
 

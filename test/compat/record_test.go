@@ -46,6 +46,7 @@ func recordData(t *testing.T, rel release) {
 	accounts := listing{}
 	team = r.createLevel6Data("early", team, accounts)
 	team = r.createRollCall("early", team)
+	team = r.createLevel7Data("early", team, accounts)
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
@@ -59,7 +60,8 @@ func recordData(t *testing.T, rel release) {
 	team = r.createLevel4Data("late", team)
 	team = r.createLevel5Data("late", team)
 	team = r.createLevel6Data("late", team, accounts)
-	r.createRollCall("late", team)
+	team = r.createRollCall("late", team)
+	r.createLevel7Data("late", team, accounts)
 	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")

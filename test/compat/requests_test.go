@@ -9,7 +9,7 @@ import (
 )
 
 // recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature levels
-// 3 to 6. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// 3 to 7. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
 // appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
@@ -45,6 +45,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordInteractiveRequests(n)
 	c.recordLevel5Requests(n)
 	c.recordLevel6Requests(n)
+	c.recordLevel7Requests(n)
 
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
@@ -176,6 +177,21 @@ func (b *botTranscript) recordLevel6Requests(n *node) {
 	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "ivan", "judy"))
 	b.bot = connectBot(t, n, "judy")
 	b.recordRequest(`{"do":"hello","version":1,"person":true}`) // The text says that pushes have no details.
+}
+
+// recordLevel7Requests records a direct message to a user whom a bot names by their identity, and a call of one user.
+func (b *botTranscript) recordLevel7Requests(n *node) {
+	t := b.bot.t
+	r := clusterDriver{t, n}
+	r.runLocalAdmin("team sync --yes " + writeTeamFile(t, "kim", "lena"))
+	r.sendLines("lena", "/set push on")
+	awaitOffline(t, n, "lena")
+	b.bot = connectBot(t, n, "kim")
+	b.bot.request(`{"do":"hello","version":1}`)
+	b.recordRequest(`{"do":"say","to_owner":"`+fingerprint("lena")+`","text":"db2 is down","call":true}`, "message")
+	r.sendLines("lena", "/call kim I am on it")
+	b.recordEvents("lena calls kim", "message")
+	b.recordRequest(`{"do":"history","to":"lena"}`)
 }
 
 // recordModerationRequests records the requests of a room operator.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/zstd"
 
 	"moniker/cluster"
@@ -54,13 +55,7 @@ func TestRecordedSnapshotRoundTripsUnchanged(t *testing.T) {
 func TestRecordedSnapshotsMatchTheirMetaSums(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.7.0"), func(t *testing.T, r release) {
-		dir := t.TempDir()
-		unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
-		record, _, err := datadir.ReadRecord(dir)
-		must(t, err)
-		disk, err := store.OpenReadOnly(dir, record.Cluster+"/"+record.Node)
-		must(t, err)
-		defer disk.Close()
+		disk, dir := openRecordedStores(t, r)
 		snapshots, err := disk.Snapshots.List()
 		if err != nil || len(snapshots) == 0 {
 			t.Fatalf("n1 has no snapshot: %v", err)
@@ -75,6 +70,37 @@ func TestRecordedSnapshotsMatchTheirMetaSums(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestRecordedLogEntriesMatchTheirChecksums reads the log as a node does. An entry without a checksum is readable too,
+// so the test also requires that each has one.
+func TestRecordedLogEntriesMatchTheirChecksums(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, releasesSince("0.8.0"), func(t *testing.T, r release) {
+		disk, _ := openRecordedStores(t, r)
+		first, err := disk.Log.FirstIndex()
+		must(t, err)
+		for index := first; index <= readRecordedOutputs(t, r.dataPath("answers.json")).Index; index++ {
+			var entry raft.Log
+			must(t, disk.Log.GetLog(index, &entry))
+			if len(entry.Extensions) == 0 {
+				t.Fatalf("entry %d has no checksum", index)
+			}
+		}
+	})
+}
+
+// openRecordedStores opens the stores in a copy of the data directory of n1, until the test ends.
+func openRecordedStores(t *testing.T, r release) (disk store.Store, dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	unpackDataDir(t, r.dataPath("n1.tar.gz"), dir)
+	record, _, err := datadir.ReadRecord(dir)
+	must(t, err)
+	disk, err = store.OpenReadOnly(dir, record.Cluster+"/"+record.Node)
+	must(t, err)
+	t.Cleanup(func() { disk.Close() })
+	return disk, dir
 }
 
 // recordedStates holds the states that the current code reads from a release's data.
