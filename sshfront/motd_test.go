@@ -6,12 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/terminal/resume"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -71,17 +68,5 @@ func TestLoginWithoutMajorityShowsMotdOnlyToAdmittedKey(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// The client of release 0.7.0 refuses a reply that has more than these two fields.
-func TestReadyReplyHasMotdOnlyOnRequest(t *testing.T) {
-	node, h := startTeamWithMotd(t)
-	node.SetHealth(host.Waiting, time.Minute)
-	_, answer, err := h.Dial("alice", "alice").SendRequest(resume.ReadyRequest, true, nil)
-	h.Must(err)
-	var ready struct{ Node, Trouble string }
-	if err := ssh.Unmarshal(answer, &ready); err != nil || ready.Trouble != "n1 cannot reach a majority" {
-		t.Errorf("the reply is %q: %v", answer, err)
 	}
 }

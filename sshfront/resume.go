@@ -21,7 +21,7 @@ func (c *conn) handleReadyRequest(r *ssh.Request, allowed bool) {
 		return
 	}
 	ready := resume.Ready{Node: c.srv.NodeName, Trouble: c.srv.Trouble()}
-	if allowed && ready.Trouble != "" && string(r.Payload) == resume.WithMotd {
+	if allowed && ready.Trouble != "" {
 		if motd := c.newClient().Motd(); motd.Text != "" {
 			ready.Motd = ssh.Marshal(resume.Motd{Nick: motd.Nick, Text: motd.Text})
 		}

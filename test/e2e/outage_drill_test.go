@@ -15,14 +15,23 @@ import (
 // answer within it.
 const shortDrillWait = 15 * time.Second * slower
 
-// releasedDrill is the script from the manual of 0.7.0, which teams have installed as a cron job.
+// releasedDrill is the script from the package of 0.8.0, which teams have copied for a cron job.
 const releasedDrill = `#!/bin/sh
+: "${1:?name the nodes, such as chat1 chat2 chat3}"
 status=0
-for node in chat1 chat2 chat3; do
-  echo /notify test | ssh -T drill@$node >/dev/null || { echo "$node: the push test failed"; status=1; }
+caller=
+as_drill() { ssh -T -o ConnectTimeout=10 -l drill "$@"; }
+for node; do
+  if echo /notify test | as_drill "$node" >/dev/null; then
+    caller=${caller:-$node}
+  else
+    echo "$node: the push test failed"
+    status=1
+  fi
 done
-id=$(ssh -n drill@chat1 send --json lobby '@all this is a drill, please answer here' | jq -r .id)
-ssh -n drill@chat1 rollcall --wait 15m lobby "$id" || status=1
+caller=${caller:-$1}
+id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer here' | jq -r .id)
+as_drill -n "$caller" rollcall --wait 15m lobby "$id" || status=1
 exit $status
 `
 

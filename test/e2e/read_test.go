@@ -46,8 +46,8 @@ func TestReadPositionSyncAndPushNotificationsWorkEndToEnd(t *testing.T) {
 	d.kill(t, "n2", syscall.SIGKILL) // The script exits when the last node in its list is killed.
 }
 
-// pushNotificationScript returns a script that forwards bob's mentions, as the manual of 0.7.0 has it. It tries n1 and
-// n2 once each, and its curl is a stub that prints the message.
+// pushNotificationScript returns a script that forwards bob's mentions with `mentions -f`. It tries n1 and n2 once
+// each, and its curl is a stub that prints the message.
 func pushNotificationScript(t *testing.T, d *demoCluster) string {
 	return `cd '` + t.TempDir() + `'
 ssh() { command ssh -F '` + d.path("ssh_config") + `' "$@"; }

@@ -50,17 +50,6 @@ func TestEditorReportsIncompleteInputAfterPartialSequence(t *testing.T) {
 	}
 }
 
-// A client of 0.7.0 reads the Rows field to find out how many rows to erase.
-func TestLiveMarksDraftWithLineBreaks(t *testing.T) {
-	for draft, want := range map[string]bool{"a": false, "a\nb": true} {
-		e := New(40, 10)
-		e.SetDraft(draft)
-		if got := e.Live().Rows; got != want {
-			t.Errorf("%q: Rows is %v", draft, got)
-		}
-	}
-}
-
 func TestLiveKeepsColoursApartFromPrompt(t *testing.T) {
 	const colored = "\x1b[7m@bob>\x1b[m "
 	e := New(80, 24)

@@ -22,8 +22,8 @@
 // session is over. A node refuses ResumeRequest if it has refused a chunk of the State or if Decode fails. If the
 // State is too large, the client prints the unsent text and exits.
 //
-// An admitted client can request the addresses of all nodes with NodesRequest, and the message of the day with
-// WithMotd.
+// An admitted client can request the addresses of all nodes with NodesRequest. It also gets the message of the day from
+// a node that is not ready.
 //
 // The client passes unknown State fields back unchanged, so that later node releases can add fields.
 package resume

@@ -35,14 +35,14 @@ const (
 type Ready struct {
 	Node    string // the node's name
 	Trouble string // why the node cannot serve a terminal; "" if it can
-	Motd    []byte `ssh:"rest"` // a marshalled Motd, or empty; see WithMotd
+	Motd    []byte `ssh:"rest"` // a marshalled Motd, or empty
 }
 
-// WithMotd is the payload of a ReadyRequest that also asks for the message of the day, which may name a spare server.
-// A node sends that message only if it cannot serve a terminal and admits the client.
+// WithMotd is the payload of a ReadyRequest. Without it, a node of 0.8.0 leaves out the message of the day.
 const WithMotd = "motd"
 
-// Motd is the message of the day.
+// Motd is the message of the day, which may name a spare server. A node sends it only if it cannot serve a terminal and
+// admits the client.
 type Motd struct {
 	Nick string // the author's nickname; may be empty
 	Text string
