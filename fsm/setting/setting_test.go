@@ -22,6 +22,27 @@ func newTableAtLatestLevel() *Table {
 	return tab
 }
 
+func TestNewDefaultsAreThoseThatChangedAndAreNotSet(t *testing.T) {
+	tab := New()
+	check := func(since uint64, want ...Name) {
+		t.Helper()
+		var got []Name
+		for _, d := range tab.NewDefaults(since) {
+			got = append(got, d.Name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("from level %d to %d, the new defaults are %q, want %q", since, tab.level, got, want)
+		}
+	}
+	tab.Raise(6)
+	check(1)
+	tab.Raise(7)
+	check(1, Allowlist, Forget, RetentionBytes)
+	check(7)
+	tab.Set(&turn.Turn{}, Row{Name: Forget, Value: 1})
+	check(6, Allowlist, RetentionBytes)
+}
+
 func TestDefinitionsAreSortedAndHaveValidDefaults(t *testing.T) {
 	all := Definitions()
 	if !slices.IsSortedFunc(all, func(a, b Definition) int {

@@ -32,8 +32,6 @@ func (a Actor) directCallNote(to lease.Status, text string) string {
 
 func (a Actor) explainRefusedDirectCall(code fsm.Code) string {
 	switch code {
-	case fsm.NeedsLevel:
-		return a.Lang.Text("This was sent as a DM and rang nobody, because an operator must first run: moniker admin upgrade")
 	case fsm.NotAllowed:
 		return a.Lang.Text("This was sent as a DM and rang nobody, because calls are turned off on this server.")
 	case fsm.NotOperator:

@@ -87,7 +87,7 @@ func (c *company) checkAllAreBack() {
 		c.require(now.operators[who] == c.operators[l.nick], "%s has lost or gained operator rights", l.nick)
 		if l.nick != "newcomer" {
 			c.require(s.History().Said("#lobby", who) == 1 && s.Rooms().In("#lobby", who), "%s has lost a message or a room", l.nick)
-			c.require(s.Level() < 7 || s.Profiles().OfUser(who).PushTopic == "phone-of-"+l.nick, "the phone of %s is not subscribed", l.nick)
+			c.require(s.Profiles().OfUser(who).PushTopic == "phone-of-"+l.nick, "the phone of %s is not subscribed", l.nick)
 		}
 	}
 	l := pick(c.T, "visitor", c.right...)

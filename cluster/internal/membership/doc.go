@@ -45,5 +45,6 @@
 // block the stream forever. The node instead repeats RaiseLevel until its state shows the level.
 //
 // Each node of a cluster below fsm.Oldest proposes that level by itself, with the same checks. The raise is one entry,
-// so a crash leaves it either undone or complete. Package join admits no users until then.
+// so a crash leaves it either undone or complete. Package join admits no users until then. A node that has waited for
+// the raise logs the defaults that it has changed.
 package membership

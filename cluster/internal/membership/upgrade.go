@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"moniker/cluster/internal/base"
@@ -10,6 +11,7 @@ import (
 	"moniker/cluster/internal/view"
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 )
 
 // oldDataCheckInterval is how often a node on older data checks whether all nodes know fsm.Oldest.
@@ -44,6 +46,15 @@ func (u Upgrade) RaiseOldData(ctx context.Context, env *base.Env) {
 		}
 	}
 	env.Log.Info("the data of an older release is converted", "was_feature_level", was, "feature_level", fsm.Oldest)
+	u.logNewDefaults(env, was)
+}
+
+// logNewDefaults logs each setting that the raise from the level was has changed, because no operator has asked for it.
+func (u Upgrade) logNewDefaults(env *base.Env, was uint64) {
+	for _, d := range fsm.Query(u.Machine.View, func(s *fsm.State) []setting.Definition { return s.Settings().NewDefaults(was) }) {
+		now, old := setting.Format(d.Unit, d.DefaultAt(fsm.Oldest)), setting.Format(d.Unit, d.DefaultAt(was))
+		env.Log.Warn(fmt.Sprintf("the default of %s is now %s. To keep the old value: moniker admin setting set %[1]s %[3]s", d.Name, now, old))
+	}
 }
 
 // RaiseLevel proposes the new feature level, and retries until this node has applied it. See cluster.Node.RaiseLevel.

@@ -71,9 +71,8 @@ func TestAllowRemoveWarnsIfAllowlistIsOff(t *testing.T) {
 }
 
 func TestAllowSyncLeavesOpenServerOpen(t *testing.T) {
-	f := newAuditedClusterAtLevel(t, fsm.Oldest)
+	f := newAuditedCluster(t)
 	expectOutputContains(t, f.runWithStdin("allow sync", fingerprintLines("laptop")), 0, allowlistOffHint)
-	f.mustApply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	expectOutputContains(t, f.runWithStdin("allow sync", fingerprintLines("phone")), 0, allowlistOffHint)
 	if f.loginIdentity("stranger") == "" {
 		t.Error("the server is closed")

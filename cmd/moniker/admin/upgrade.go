@@ -11,7 +11,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/cli/accesstext"
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/text/render"
@@ -55,13 +54,13 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 		return cli.Failf(adviceForOutdatedNodes(s, newest, behind), "not all nodes know feature level %d, and nothing was changed.", newest)
 	}
 	if possible > s.Level {
-		notes := fsm.Query(c.node.View, func(state *fsm.State) []string { return describeNewDefaults(state.Settings(), s.Level, possible) })
 		if err := c.raiseLevel(ctx, possible); err != nil {
 			return err
 		}
-		defer c.printWarnings(notes)
 	}
-	switch was := cmp.Or(converted, s.Level); {
+	was := cmp.Or(converted, s.Level)
+	defer c.printWarnings(fsm.Query(c.node.View, func(state *fsm.State) []string { return describeNewDefaults(state.Settings(), was) }))
+	switch {
 	case c.json:
 		return c.showJSON(upgradeJSON{OldLevel: was, NewLevel: possible})
 	case possible > was:
@@ -72,34 +71,14 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
-// describeNewDefaults returns a line for each default that a raise of the feature level changes, unless an operator has
-// set the value. settings is the table before the raise.
-func describeNewDefaults(settings *setting.Table, from, to uint64) (lines []string) {
-	for _, d := range setting.Definitions() {
-		was, now := d.DefaultAt(from), d.DefaultAt(to)
-		switch {
-		case d.Level > from || was == now:
-		case d.Name == setting.Allowlist:
-			lines = append(lines, describeAllowlistAfterRaise(settings)...)
-		case !settings.IsSet(d.Name):
-			lines = append(lines, fmt.Sprintf("The default of %s is now %s. To keep the old value: moniker admin setting set %[1]s %[3]s",
-				d.Name, describeSetting(d, now), formatSetting(d, was)))
-		}
+// describeNewDefaults returns a line for each setting whose default has changed since an earlier feature level, unless an
+// operator has set the value.
+func describeNewDefaults(settings *setting.Table, was uint64) (lines []string) {
+	for _, d := range settings.NewDefaults(was) {
+		lines = append(lines, fmt.Sprintf("The default of %s is now %s. To keep the old value: moniker admin setting set %[1]s %[3]s",
+			d.Name, describeSetting(d, settings.Get(d.Name)), formatSetting(d, d.DefaultAt(was))))
 	}
 	return lines
-}
-
-// describeAllowlistAfterRaise returns what the raise that turns the allowlist on by default means for an existing
-// server. That raise never changes who may log in.
-func describeAllowlistAfterRaise(settings *setting.Table) []string {
-	switch {
-	case settings.Get(setting.Allowlist) == 0:
-		return []string{"The server stays open. " + accesstext.Open(adminCommand)}
-	case !settings.IsSet(setting.HereMembers):
-		return []string{fmt.Sprintf("The default of %s no longer limits a server with an allowlist. To keep the limit: moniker admin setting set %[1]s %[2]d",
-			setting.HereMembers, settings.Get(setting.HereMembers))}
-	}
-	return nil
 }
 
 func (c *call) raiseLevel(ctx context.Context, level uint64) error {

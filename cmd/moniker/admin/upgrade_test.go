@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 )
 
 // nextLevel is the feature level of a later release.
@@ -44,31 +47,35 @@ func TestUpgradeSelectsFeatureLevelSupportedByAllNodes(t *testing.T) {
 	}
 }
 
-func TestUpgradeNamesDefaultsThatItChanges(t *testing.T) {
+func TestUpgradeNamesDefaultsThatHaveChanged(t *testing.T) {
 	const (
-		open    = "The server stays open. Any key may log in. To admit only your team's keys: moniker admin team sync FILE\n"
-		members = "The default of here.members no longer limits a server with an allowlist. To keep the limit: moniker admin setting set here.members 50\n"
-		forget  = "The default of forget is now off (0). To keep the old value: moniker admin setting set forget 1\n"
-		bytes   = "The default of retention.bytes is now 0, which is no limit. To keep the old value: moniker admin setting set retention.bytes 4000000000\n"
+		forget = "The default of forget is now off (0). To keep the old value: moniker admin setting set forget 1\n"
+		bytes  = "The default of retention.bytes is now 0, which is no limit. To keep the old value: moniker admin setting set retention.bytes 4000000000\n"
 	)
 	for _, c := range []struct {
 		set  map[setting.Name]int64
 		want string
 	}{
-		{nil, open + forget + bytes},
-		{map[setting.Name]int64{setting.Allowlist: 0, setting.Forget: 1}, open + bytes},
-		{map[setting.Name]int64{setting.Allowlist: 1, setting.RetentionBytes: 0}, members + forget},
-		{map[setting.Name]int64{setting.Allowlist: 1, setting.HereMembers: 50, setting.Forget: 0, setting.RetentionBytes: 4e9}, ""},
+		{nil, forget + bytes},
+		{map[setting.Name]int64{setting.Allowlist: 0, setting.Forget: 1}, bytes},
+		{map[setting.Name]int64{setting.Allowlist: 1, setting.RetentionBytes: 0}, forget},
+		{map[setting.Name]int64{setting.Forget: 0, setting.RetentionBytes: 4e9}, ""},
 	} {
-		f := newDefaultCluster(t, 6)
-		for name, value := range c.set {
-			f.mustApply(inc1, fsm.SetSetting{Name: name, Value: value})
-		}
-		expectExactOutput(t, f.run(0, "upgrade --json"), 0, withLevels(`{"was_feature_level":6,"feature_level":NEWEST}`)+"\n", c.want)
-		f.raiseErr = cluster.ErrHeldBack
-		if got := f.run(0, "upgrade"); strings.Contains(got.err, "default") {
-			t.Errorf("a raise that has failed prints %s", got.err)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			f := newDefaultCluster(t, 6)
+			for name, value := range c.set {
+				f.mustApply(inc1, fsm.SetSetting{Name: name, Value: value})
+			}
+			commands := New(convertingNode{f, time.Now().Add(time.Second)}, f, f.config())
+			var out, errs strings.Builder
+			exit := dispatchRequest(t.Context(), commands, sshfront.AdminRequest{Args: []string{"upgrade", "--json"}, Stdout: &out, Stderr: &errs})
+			if want := withLevels(`{"was_feature_level":6,"feature_level":NEWEST}`) + "\n"; exit != 0 || out.String() != want || errs.String() != c.want {
+				t.Errorf("with %v the exit status is %d, and the output\n%s%s", c.set, exit, &out, &errs)
+			}
+			if again := f.run(0, "upgrade"); again.err != "" {
+				t.Errorf("a command that changes nothing prints %s", again.err)
+			}
+		})
 	}
 }
 

@@ -27,11 +27,6 @@ func Resume(admin string) []string {
 	}
 }
 
-// Open returns the line that says that the allowlist is off.
-func Open(admin string) string {
-	return "Any key may log in. To admit only your team's keys: " + admin + " team sync FILE"
-}
-
 // Advice returns the lines for a server that admits nobody or any key. It returns nil for a server that admits the
 // keys that an operator has listed.
 func Advice(s *fsm.State, admin string) []string {
@@ -39,7 +34,7 @@ func Advice(s *fsm.State, admin string) []string {
 	case s.LoginsSuspended():
 		return Suspended(admin)
 	case s.Settings().Get(setting.Allowlist) == 0:
-		return []string{Open(admin)}
+		return []string{"Any key may log in. To admit only your team's keys: " + admin + " team sync FILE"}
 	case s.Bans().AllowedLen() == 0 && s.Members().OperatorsLen() == 0:
 		return []string{
 			"No key may log in yet. For a public server: " + admin + " setting set allowlist 0",
