@@ -34,12 +34,11 @@ type placeInfo struct {
 	Invited    bool        `json:"invited,omitempty"`    // the reader is invited
 
 	// The following fields are set only for the reader's own places.
-	Read       record.ID   `json:"read,omitzero"`
-	LastMicros int64       `json:"last_us,omitempty"` // the time of the last message, if it is recent
-	Unread     int         `json:"unread,omitempty"`
-	Mentions   int         `json:"mentions,omitempty"`
-	More       bool        `json:"more,omitempty"`
-	Heir       id.Identity `json:"heir,omitempty"` // suggested second operator for the room, see chat.SuggestSecondOperator
+	Read       record.ID `json:"read,omitzero"`
+	LastMicros int64     `json:"last_us,omitempty"` // the time of the last message, if it is recent
+	Unread     int       `json:"unread,omitempty"`
+	Mentions   int       `json:"mentions,omitempty"`
+	More       bool      `json:"more,omitempty"`
 }
 
 // paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
@@ -68,7 +67,6 @@ func (j *requestJob) listPlaces(all []placeInfo) (s requestPlan) {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].IsLowerBound
-			p.Heir = chat.SuggestSecondOperator(st, name, actor.Who)
 			p.To = chat.PartnerNick(st, name, actor.Who)
 			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.get(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {

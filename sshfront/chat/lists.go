@@ -128,25 +128,6 @@ func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
 	return all
 }
 
-// SuggestSecondOperator suggests a second operator for a room in which the given user is the only operator who can log
-// in. The candidate is the longest-standing other member who has a key, can log in, and is neither muted nor a bot.
-// The result is empty if there is no such member, if the user is not the room's only operator, or if the room needs no
-// operator.
-func SuggestSecondOperator(st *fsm.State, name string, operator id.Identity) id.Identity {
-	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
-	operators := st.Rooms().Operators(name)
-	r, _ := st.Rooms().Room(name)
-	if r.Permanent() || !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
-		return ""
-	}
-	heir, _ := st.Rooms().Longest(name, func(who id.Identity) bool {
-		_, isBot := st.Bots().Get(who)
-		_, muted := st.ApplicableBan(name, ban.Mute, who)
-		return otherWithAccess(who) && !who.Guest() && !isBot && !muted
-	})
-	return heir
-}
-
 // isInvitedNonMember reports whether a user is invited to a room but is neither a member nor an operator.
 func isInvitedNonMember(st *fsm.State, name string, who id.Identity) bool {
 	_, invited := st.Rooms().Invitation(room.Participant{Place: name, Who: who})

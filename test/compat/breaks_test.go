@@ -16,7 +16,14 @@ type intendedBreak struct {
 
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
 func intendedBreaks() []intendedBreak {
-	return nil
+	const heir = "`heir`"
+	return []intendedBreak{
+		{"goclient.txt", "client.Place.Heir", "`Place.Heir`"},
+		{"requests.txt", `08 {"do":"rooms"}`, heir},
+		{"requests.txt", `09 {"do":"rooms","room":"#ops"}`, heir},
+		{"requests.txt", `10 {"do":"rooms","joined":true}`, heir},
+		{"requests.txt", `83 {"do":"rooms","room":"#team"}`, heir},
+	}
 }
 
 // compareWithIntent returns a message for each broken entry of a listing that is no intended break, and for each

@@ -159,7 +159,6 @@ type Place struct {
 	KeepsMS    *int64    `json:"keeps_ms"`
 	Joined     bool      `json:"joined"`
 	Invited    bool      `json:"invited"`
-	Heir       string    `json:"heir"` // suggested second operator (the longest-standing human member); set if the reader is the only operator
 
 	Read     string `json:"read"`
 	LastUS   int64  `json:"last_us"`

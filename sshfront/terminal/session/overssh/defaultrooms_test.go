@@ -62,12 +62,9 @@ func TestFirstLoginJoinsDefaultRoomOnEveryInterface(t *testing.T) {
 	}
 }
 
-func TestDefaultRoomHasNoHeir(t *testing.T) {
+func TestRoomListMarksDefaultRoom(t *testing.T) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
 		f.ApplyAdmin(defaultRoomCommand("#ops"))
-		f.Cluster.N2.View(func(st *fsm.State) {
-			f.AssertEqual("heir", string(chat.SuggestSecondOperator(st, "#ops", testkey.ID("bob"))), "")
-		})
 		f.RunCommand("rooms --json").AssertShown(`"#ops"[^}]*"default":true`)
 	})
 }
