@@ -29,10 +29,7 @@ func TestChatClientResumesOnNodesOfAnotherRelease(t *testing.T) {
 			t.Parallel()
 			own, other, base := programs[0], programs[1], t.TempDir()
 			n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
-			n1.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
-			rig.Eventually(t, waitTimeout, "the release has founded the cluster", func() bool {
-				return strings.Contains(n1.Admin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
-			})
+			n1.startOpen(t, released) // Bootstrap at a feature level that both versions support.
 			n1.Stop(t, syscall.SIGTERM)
 			n1.start(t, other)
 			n2.join(t, other, n1, "--non-voter") // n1 must have a quorum without n2 and n3.

@@ -56,8 +56,11 @@
 // `recover`. Other tests there return to the old release before the raise, and kill a server after each change to its
 // files. A user tries to post throughout, and the log must show that she was admitted only after the raise.
 //
-// The automatic raise stops at fsm.Oldest and changes no setting. `admin upgrade` then changes only the settings that
-// follow a new default.
+// The automatic raise stops at fsm.Oldest. It brings the defaults of level 7, which are 0 for `forget` and
+// `retention.bytes`, and the nodes log them. A setting that an operator has set stays, and so does who may log in.
+//
+// In raise_level6_test.go, 0.8.0 runs the data of 0.7.0 without `admin upgrade`. Its nodes know level 7, so the first
+// current node raises the cluster, unless a member has last run 0.7.0.
 //
 // Further tests cover what the raise and the readers of stored data convert: the first archive, the allowlist of users,
 // an old search index, history that 0.3.0 has marked as lost, and saved drafts.
@@ -73,9 +76,10 @@
 // bot that is built from the release. In rollback_test.go, the release opens the log, the votes and the witnessed
 // indexes of current nodes.
 //
-// The tests in upgrade_access_test.go upgrade, roll back and raise a team with retired and misfiled keys, a cluster
-// with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every key logs
-// in, by itself and in a certificate. They also take the changelog's steps, and the manual's way back from a raise.
+// The tests in upgrade_access_test.go upgrade, roll back and raise a team with the retired and misfiled keys of 0.7.0,
+// a cluster with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every
+// key logs in, by itself and in a certificate. They also take the changelog's steps, and the manual's way back from a
+// raise.
 //
 // The tests with Bursts in their names kill, suspend and demote nodes and move the leadership during a rolling upgrade
 // and during the automatic raise. TestJobsOfPreviousReleaseSurviveUpgradeDuringBursts also runs the scripts and jobs

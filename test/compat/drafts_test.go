@@ -168,7 +168,7 @@ func forEachNodePair(t *testing.T, test func(t *testing.T, released string, from
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			from, to := newNode(t, t.TempDir(), "n2"), newNode(t, t.TempDir(), "n1")
-			to.start(t, released, "--init") // Bootstrap at a feature level that both versions support.
+			to.startOpen(t, released) // Bootstrap at a feature level that both versions support.
 			to.AwaitReady(t)
 			clusterDriver{t, to}.runLocalAdmin("setting set limit.address.unproven 100")
 			to.Stop(t, syscall.SIGTERM)

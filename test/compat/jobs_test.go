@@ -82,6 +82,8 @@ func startJobs(t *testing.T, nodes []*node, keyFile string) *jobs {
 	s.echo = startEchoBot(t, nodes)
 	s.schedule("echo bot", 250*time.Millisecond, s.echo.ask)
 	s.schedule("team list", time.Second, auditTeam)
+	s.schedule("team file", time.Second, exportTeamFile)
+	s.schedule("call", time.Second, callColleague)
 	return s
 }
 
@@ -207,6 +209,20 @@ func auditTeam(j *job) error {
 	return nil
 }
 
+// exportTeamFile checks that the printed team file has the operator's key.
+func exportTeamFile(j *job) error {
+	out, err := j.sshOutput("alice", "admin team list --file", "")
+	if err == nil && !strings.Contains(out, fingerprint("alice")) {
+		return fmt.Errorf("the team file is %s", out)
+	}
+	return err
+}
+
+// callColleague calls one user. The command fails unless the message has become a call.
+func callColleague(j *job) error {
+	return j.ssh("pager", fmt.Sprintf("send --call --id page-%d @bob db%[1]d is down", j.successes.Load()), "")
+}
+
 // runOn runs the binary that is installed on a node's machine.
 func (s *jobs) runOn(n *node, args ...string) rig.Result {
 	binary, _ := s.installed.Load(n)
@@ -246,12 +262,13 @@ func (s *jobs) monitor(j *job) error {
 	}
 	var status struct {
 		Quorum, Degraded bool
+		OnlyBackupsFail  bool `json:"only_backups_fail"`
 		Leader           string
 		Level            uint64 `json:"feature_level"`
 		Nodes            []struct{ Name string }
 	}
 	err := json.Unmarshal([]byte(r.Out), &status)
-	valid := err == nil && status.Quorum && len(status.Nodes) == len(s.nodes) && status.Level >= previousRelease().level
+	valid := err == nil && status.Quorum && !status.OnlyBackupsFail && len(status.Nodes) == len(s.nodes) && status.Level >= previousRelease().level
 	switch {
 	case valid && r.Exit == exitDegraded && status.Degraded:
 		return errPostponed

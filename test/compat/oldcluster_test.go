@@ -187,7 +187,38 @@ func nickOwners(t *testing.T, n *node) map[string]string {
 	return owners
 }
 
-type settingValue struct{ Name, Value, Default string }
+type settingValue struct {
+	Name, Value, Default string
+	SetAt                *string `json:"set_at"` // nil if the setting follows its default
+}
+
+// safeDefaults returns the settings whose default the automatic raise changes to 0, with their earlier defaults.
+func safeDefaults() map[string]string {
+	return map[string]string{"forget": "1", "retention.bytes": "4000000000"}
+}
+
+// getsSafeDefault reports whether the automatic raise must change a setting of the cluster.
+func (c *oldCluster) getsSafeDefault(name string) bool {
+	return safeDefaults()[name] != "" && c.settings[name].SetAt == nil
+}
+
+// checkNewDefaultsAreLogged checks that the nodes' logs name exactly the settings that the automatic raise has changed.
+func (c *oldCluster) checkNewDefaultsAreLogged(t *testing.T) {
+	t.Helper()
+	var logs strings.Builder
+	for _, n := range c.nodes {
+		logs.WriteString(n.Err.String())
+	}
+	for name, old := range safeDefaults() {
+		line := fmt.Sprintf("the default of %s is now 0. To keep the old value: moniker admin setting set %[1]s %s", name, old)
+		if want := c.getsSafeDefault(name); strings.Contains(logs.String(), line) != want {
+			t.Errorf("the raise changes %s: %t, and the nodes have logged:\n%s", name, want, &logs)
+		}
+	}
+	if strings.Contains(logs.String(), "default of allowlist") {
+		t.Errorf("the raise names the allowlist:\n%s", &logs)
+	}
+}
 
 func listSettings(t *testing.T, n *node) map[string]settingValue {
 	t.Helper()
@@ -200,13 +231,17 @@ func listSettings(t *testing.T, n *node) map[string]settingValue {
 	return all
 }
 
-// checkSettings checks that the release's settings have kept their values, and that all others have their defaults.
+// checkSettings checks that the release's settings have kept their values, and that all others have their defaults. A
+// setting that has followed its default gets the safe one.
 func (c *oldCluster) checkSettings(t *testing.T, n *node) {
 	t.Helper()
 	for name, now := range listSettings(t, n) {
 		want := now.Default
 		if before, existed := c.settings[name]; existed {
 			want = before.Value
+		}
+		if c.getsSafeDefault(name) {
+			want = "0"
 		}
 		if now.Value != want {
 			t.Errorf("%s is %s on %s, want %s", name, now.Value, n.Name, want)

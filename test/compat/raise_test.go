@@ -27,36 +27,21 @@ func TestOldClusterRaisesItselfWhenAllNodesRestart(t *testing.T) {
 		}
 		c.users.awaitProgress(t)
 		c.check(t, c.nodes...)
+		c.checkNewDefaultsAreLogged(t)
 
 		startAll(t, program, c.nodes)
-		c.checkManualRaise(t, from)
+		c.checkManualRaise(t)
 	})
 }
 
-// checkManualRaise runs `admin upgrade`, which must change only the settings that follow a new default, and name them.
-func (c *oldCluster) checkManualRaise(t *testing.T, from release) {
+// checkManualRaise runs `admin upgrade`, which must change no setting after the automatic raise.
+func (c *oldCluster) checkManualRaise(t *testing.T) {
 	t.Helper()
-	before := listSettings(t, c.nodes[0])
-	changes := map[string][2]string{"forget": {"1", "0"}}
-	if from.level <= 3 {
-		changes["retention.bytes"] = [2]string{"4000000000", "0"}
-	}
-	output := raise(t, c.nodes)
-	for _, name := range []string{"forget", "retention.bytes"} {
-		if _, changed := changes[name]; strings.Contains(output, name) != changed {
-			t.Errorf("%s changes: %t, and `admin upgrade` prints:\n%s", name, changed, output)
-		}
+	if output := raise(t, c.nodes); strings.Contains(output, "default") {
+		t.Errorf("`admin upgrade` names a default:\n%s", output)
 	}
 	for _, n := range c.nodes {
-		for name, now := range listSettings(t, n) {
-			change, changed := changes[name]
-			if !changed {
-				change = [2]string{before[name].Value, before[name].Value}
-			}
-			if got := [2]string{before[name].Value, now.Value}; got != change {
-				t.Errorf("%s was and is %v on %s, want %v", name, got, n.Name, change)
-			}
-		}
+		c.checkSettings(t, n)
 		c.checkAccessRules(t, n)
 		c.checkMessages(t, n)
 	}

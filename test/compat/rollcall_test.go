@@ -15,7 +15,7 @@ func startMixedCluster(t *testing.T, released string) (leader, follower, current
 	t.Helper()
 	base := t.TempDir()
 	leader, follower, current = newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
-	leader.start(t, released, "--init")
+	leader.startOpen(t, released)
 	follower.join(t, released, leader)
 	current.join(t, program, leader)
 	awaitAllVotersUp(t, current)
@@ -139,21 +139,23 @@ func startBotProgram(t *testing.T, botProgram, user string, n *node) {
 		"-o", "IdentityFile="+filepath.Join(keys, "id_ed25519"), "-o", "UserKnownHostsFile="+filepath.Join(keys, "known_hosts"), user+"@"+host)
 }
 
-func TestCallOfOneUserSaysThatItRangNobodyBesideRelease(t *testing.T) {
+func TestCallOfOneUserWorksBesideRelease(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
-	leader, _, current := startMixedCluster(t, buildPreviousRelease(t))
+	released := buildPreviousRelease(t)
+	leader, _, current := startMixedCluster(t, released)
 	old := clusterDriver{t, leader}
 	old.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "bob", "carol"))
 	old.sendLines("bob", "good night")
+	awaitOffline(t, leader, "bob")
+	awaitAllApplied(t, current)
 
-	irc := startIRC(t, program, leader)
-	irc.typeText("MONIKER call bob through an old node\r\n")
-	irc.awaitOutput("rang nobody, because the node runs an older release")
-	clusterDriver{t, current}.sendLines("alice", "/call bob below the level").Want(t, 0, "rang nobody", "moniker admin upgrade")
-
-	got := old.mustExec("bob", "mentions --json").Want(t, 0, "through an old node", "below the level")
-	if strings.Contains(got.Out, `"call"`) {
-		t.Errorf("a message is a call: %s", got)
+	for client, n := range map[string]*node{program: leader, released: current} {
+		irc := startIRC(t, client, n)
+		irc.typeText("MONIKER call bob through " + n.Name + "\r\n")
+		irc.awaitOutput("bob is offline and has no push")
+	}
+	if got := old.mustExec("bob", "mentions --json"); strings.Count(got.Out, `"call":true`) != 2 {
+		t.Errorf("want two calls: %s", got)
 	}
 }

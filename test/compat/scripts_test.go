@@ -26,17 +26,7 @@ type script struct {
 	// A pty with neither size nor modes must deliver all of meant, even if the release does not. The promise holds for all
 	// line ends, or only for line feeds.
 	promised, promisedForLF bool
-
-	// likeLeak explains why the last line of meant may be held although the release delivers it. A promise takes
-	// precedence.
-	likeLeak string
 }
-
-// Reasons why a delivery cannot be told from a leak.
-const (
-	blindLogin = "a user who types during a login may mean the place of an earlier terminal"
-	pastedDM   = "the line may be the rest of a direct message that is pasted without brackets"
-)
 
 // Steps that send nothing.
 const (
@@ -67,16 +57,16 @@ func scripts() []script {
 		{name: "close", setup: visitLobby, steps: early("one|two|"), meant: lobby, promised: true},
 		{name: "quit", setup: visitLobby, steps: early("one|two|/quit|"), meant: lobby, promised: true},
 		{name: "prompt", steps: prompted("one|", "two|", "/quit|"), meant: lobby, promised: true},
-		{name: "two rooms", setup: joinOps, steps: early("one|/quit|"), meant: ops[:1], promised: true, likeLeak: blindLogin},
+		{name: "two rooms", setup: joinOps, steps: early("one|/quit|"), meant: ops[:1], promised: true},
 		{name: "prompt, two rooms", setup: joinOps, steps: prompted("one|", "two|", "/quit|"), meant: ops, promised: true},
-		{name: "other terminal", setup: keepTerminalOpen, steps: early("one|/quit|"), meant: lobby[:1], promised: true, likeLeak: blindLogin},
+		{name: "other terminal", setup: keepTerminalOpen, steps: early("one|/quit|"), meant: lobby[:1], promised: true},
 		{name: "prompt, other terminal", setup: keepTerminalOpen, steps: prompted("one|", "/quit|"), meant: lobby[:1], promised: true},
-		{name: "saved draft", setup: saveDraftInOps, steps: early("one|/quit|"), meant: ops[:1], promised: true, likeLeak: blindLogin},
+		{name: "saved draft", setup: saveDraftInOps, steps: early("one|/quit|"), meant: ops[:1], promised: true},
 		{name: "prompt, saved draft", setup: saveDraftInOps, hurried: true, steps: prompted("one|", "/quit|"), meant: ops[:1]},
 		{name: "join", setup: joinOps, steps: early("/join #dev|one|/quit|"), meant: []string{"#dev one"}, promised: true},
 		{name: "prompt, join", steps: prompted("/join #ops|", "one|", "two|", "/quit|"), meant: ops, promised: true},
-		{name: "msg", steps: early("/msg bob one|two|/quit|"), meant: dm, promised: true, likeLeak: pastedDM},
-		{name: "prompt, msg", steps: prompted("/msg bob one|two|", "/quit|"), meant: dm, promised: true, likeLeak: pastedDM},
+		{name: "msg", steps: early("/msg bob one|two|/quit|"), meant: dm, promised: true},
+		{name: "prompt, msg", steps: prompted("/msg bob one|two|", "/quit|"), meant: dm, promised: true},
 		{name: "prompt, msg, pause", steps: prompted("/msg bob one|", pause, pause, "two|", "/quit|"), meant: dm},
 		{name: "refused join", steps: early("/join #closed|one|two|/quit|")},
 		{name: "prompt, refused join", steps: prompted("/join #closed|one|two|", "/quit|")},
@@ -209,10 +199,7 @@ func (r scriptRun) check(got, byRelease []string) error {
 	if !r.intends(got...) || promised && !slices.Equal(got, r.meant) {
 		return fmt.Errorf("delivered %q, but the script means %q", got, r.meant)
 	}
-	excused := r.likeLeak == blindLogin || r.likeLeak == pastedDM && !lineFeeds // A terminal pastes carriage returns.
-	want := slices.DeleteFunc(slices.Clone(byRelease), func(m string) bool {
-		return !r.intends(m) || excused && m == r.meant[len(r.meant)-1]
-	})
+	want := slices.DeleteFunc(slices.Clone(byRelease), func(m string) bool { return !r.intends(m) })
 	if !isSubsequence(want, got) {
 		return fmt.Errorf("delivered %q, but the release delivers %q", got, byRelease)
 	}

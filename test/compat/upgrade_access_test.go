@@ -78,9 +78,9 @@ func (a *accessTrial) wantKeys(output string, want ...string) {
 	}
 }
 
-// TestTeamKeepsItsLoginsThroughUpgrade follows a team of the previous release, with every kind of key that its syncs
-// leave behind, through an upgrade, a rollback, a second upgrade, the raise and the way back from it. Only the
-// operator's own commands may change who logs in, and nodes of both releases must apply them alike.
+// TestTeamKeepsItsLoginsThroughUpgrade follows a team, with every kind of key that the syncs of 0.7.0 have left behind,
+// from the previous release through the automatic raise, a rollback, a second upgrade, `admin upgrade` and the way back
+// from it. Only the operator's own commands may change who logs in, and nodes of both releases must apply them alike.
 func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	a := newAccessTrial(t, "n1", "n2", "n3")
 	n1 := a.nodes[0]
@@ -121,9 +121,7 @@ func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 
 	a.install("third upgrade", program, a.nodes...)
 	backup, inBackup := n1.takeBackup(t), a.want.clone()
-	if output := raise(t, a.nodes); strings.Contains(output, "open") {
-		t.Errorf("the raise calls a closed server open:\n%s", output)
-	}
+	raise(t, a.nodes)
 	a.check("after the raise")
 
 	r := n1.Admin(t, "key", "list", "bob").Want(t, 0)
@@ -176,11 +174,11 @@ func (f teamFile) write(t *testing.T) string {
 	return writeTeamFile(t, slices.Sorted(maps.Values(f))...)
 }
 
-// createTeamWithLeftoverKeys starts the nodes with the previous release, whose syncs and commands then leave the keys
-// that a.want lists. It returns the file of the last sync.
+// createTeamWithLeftoverKeys starts the nodes with 0.7.0, whose syncs and commands then leave the keys that a.want
+// lists, and restarts them with the previous release. It returns the file of the last sync.
 func (a *accessTrial) createTeamWithLeftoverKeys() teamFile {
 	t, n := a.t, a.nodes[0]
-	bootstrapCluster(t, a.released, a.nodes)
+	bootstrapCluster(t, buildRelease(t, releaseNamed("0.7.0")), a.nodes)
 	d := clusterDriver{t, n}
 	team := teamFile{
 		"alice": "alice", "carol": "carol", "erin": "erin",
@@ -200,6 +198,8 @@ func (a *accessTrial) createTeamWithLeftoverKeys() teamFile {
 	corrected["dave"] += " dave-tablet dave-phone"
 	n.Admin(t, "team", "sync", corrected.write(t)).Want(t, exitRefused, "--confirm dave")
 	d.runLocalAdmin("key remove bob " + fingerprint("bob-stolen"))
+	stopAll(t, a.nodes)
+	startAll(t, a.released, a.nodes)
 	a.want = logins{
 		operators: []string{"alice", "carol", "backups", "consultant"},
 		keys: map[string]login{
@@ -226,10 +226,10 @@ func (a *accessTrial) createTeamWithLeftoverKeys() teamFile {
 
 // TestAllowSyncJobKeepsItsLoginsThroughUpgrade upgrades, rolls back, upgrades and raises a cluster with inherited keys,
 // while an operator who is not on the allowlist runs `allow sync` through one node. Only the inherited key that the
-// operator does not add to the file is locked out, and only when that node runs the current binary.
+// operator does not add to the file is locked out.
 func TestAllowSyncJobKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	a := newAccessTrial(t, "n1", "n2", "n3")
-	n1, n2, n3 := a.nodes[0], a.nodes[1], a.nodes[2]
+	n1, n3 := a.nodes[0], a.nodes[2]
 	a.createInheritedKeys()
 	file := filepath.Join(t.TempDir(), "authorized_keys")
 	cron := &jobs{t: t, nodes: []*node{n3}, periodic: newJobGroup(t)}
@@ -241,19 +241,17 @@ func TestAllowSyncJobKeepsItsLoginsThroughUpgrade(t *testing.T) {
 		must(t, os.WriteFile(file, []byte(text.String()), 0o600))
 		cron.keyFile.Store(text.String())
 	}
-	writeKeys("bob", "carol-phone", "dave")
-	cron.schedule("allow sync", 50*time.Millisecond, func(j *job) error { return j.ssh("alice", "admin allow sync", cron.keyFile.Load().(string)) })
-	a.settle = cron.awaitSuccesses
 	a.check("on the release")
 
-	// Both releases name the inherited keys that the file lacks. The operator keeps two of the three.
-	a.wantKeys(n1.Admin(t, "allow", "sync", "--dry-run", file).Want(t, 0).Err, "bob-phone", "bob-old", "carol")
-	a.install("upgrade", program, n1)
+	// The dry run names the inherited keys that the file lacks. The operator keeps two of the three.
+	writeKeys("bob", "carol-phone", "dave")
 	a.wantKeys(n1.RetryAdmin(t, "allow", "sync", "--dry-run", file), "bob-phone", "bob-old", "carol")
 	writeKeys("bob", "bob-phone", "carol", "carol-phone", "dave")
-	a.install("upgrade", program, n2)
+	cron.schedule("allow sync", 50*time.Millisecond, func(j *job) error { return j.ssh("alice", "admin allow sync", cron.keyFile.Load().(string)) })
+	a.settle = cron.awaitSuccesses
 	a.want.keys["bob-old"] = login{nobody, "bob", nobody}
-	a.install("upgrade", program, n3)
+	a.check("after the first sync")
+	a.install("upgrade", program, a.nodes...)
 	a.install("rollback", a.released, a.nodes...)
 	a.install("second upgrade", program, a.nodes...)
 	raise(t, a.nodes)
@@ -301,27 +299,25 @@ func (a *accessTrial) createInheritedKeys() {
 	}
 }
 
-// TestOpenServerStaysOpenThroughUpgrade upgrades a server whose operator has never set the allowlist. It must admit a
-// key that it has not seen after each step, until the operator takes the advice of `admin upgrade`.
-func TestOpenServerStaysOpenThroughUpgrade(t *testing.T) {
+// TestOpenServerStaysOpenThroughAutomaticRaise upgrades a server of 0.7.0 whose operator has never set the allowlist,
+// which is on by default after the raise. The server must admit a key that it has not seen after each step, until the
+// operator syncs a team file.
+func TestOpenServerStaysOpenThroughAutomaticRaise(t *testing.T) {
 	a := newAccessTrial(t, "n1")
 	n := a.nodes[0]
-	bootstrapCluster(t, a.released, a.nodes)
+	bootstrapCluster(t, buildRelease(t, releaseNamed("0.7.0")), a.nodes)
 	a.want.keys = map[string]login{}
 	a.settle = func() {
 		key := fmt.Sprint("stranger", len(a.want.keys))
 		a.want.keys[key] = login{key, key, key}
 	}
-	a.check("on the release")
+	a.install("upgrade to the previous release", a.released, n)
+	backup := n.takeBackup(t)
 	a.install("upgrade", program, n)
+	checkRaised(t, n)
 	a.install("rollback", a.released, n)
 	a.install("second upgrade", program, n)
-	if output := raise(t, a.nodes); !strings.Contains(output, "stays open") || !strings.Contains(output, "admin team sync") {
-		t.Errorf("the raise does not say that the server is open, and how to close it:\n%s", output)
-	}
-	a.check("after the raise")
-	a.install("restart", program, n)
-	a.want.check(t, "after a restore", restoreCluster(t, program, n.takeBackup(t)))
+	a.want.check(t, "after a restore of the earlier backup", restoreCluster(t, program, backup))
 
 	n.Admin(t, "team", "sync", writeTeamFile(t, "alice")).Want(t, 0)
 	closed := logins{keys: map[string]login{"alice": {"alice", "alice", "alice"}, "stranger0": {nobody, "stranger0", nobody}}}

@@ -92,6 +92,9 @@ func bootstrapCluster(t *testing.T, released string, nodes []*node) {
 	t.Helper()
 	first := nodes[0]
 	first.start(t, released, "--init")
+	if listSettings(t, first)["allowlist"].Value == "1" { // An open server of an old release must keep its default.
+		first.AllowAnyKey(t)
+	}
 	for _, limit := range []string{"limit.history.messages", "rate.burst", "limit.address.unproven"} {
 		first.RetryAdmin(t, "setting", "set", limit, "10000")
 	}

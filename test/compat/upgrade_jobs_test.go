@@ -78,7 +78,7 @@ func (s *staff) colleague(number int) string {
 }
 
 func (s *staff) users() []string {
-	return []string{"alice", "bob", "carol", "ci", "alerts", "echo", "logger", s.colleague(s.leavers)}
+	return []string{"alice", "bob", "carol", "ci", "alerts", "echo", "logger", "pager", s.colleague(s.leavers)}
 }
 
 // file returns the team file of the sync job. Carol has the second key "phone".
