@@ -117,8 +117,9 @@ func TestRecordedDataHasInheritedKeys(t *testing.T) {
 		replayed, err := autopsy.Replay(dir, recorded.Index)
 		must(t, err)
 		checkRecordedOutputs(t, replayed, recorded)
+		keepsMark := r.level >= 7 // From 0.8.0 on, `allow add` does not list a listed key again.
 		for source, state := range map[string]*fsm.State{"n1": replayed, "backup": readBackup(t, r.dataPath("inherited-backup"))} {
-			for key, want := range map[string]bool{"heir": true, "heir-phone": true, "heir-listed": false, "bob": false} {
+			for key, want := range map[string]bool{"heir": true, "heir-phone": true, "heir-listed": keepsMark, "bob": false} {
 				if entry, listed := state.Listing(id.Fingerprint(fingerprint(key))); !listed || entry.Inherited != want {
 					t.Errorf("%s lists the key %q: %t, as inherited: %t, want %t", source, key, listed, entry.Inherited, want)
 				}

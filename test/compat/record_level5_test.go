@@ -66,7 +66,7 @@ func (d clusterDriver) identityOf(user string) string {
 
 // recordInheritedKeys records a single server that 0.3.0 has bootstrapped and the release has upgraded. The three
 // recorded nodes can have no inherited keys, because the release itself has bootstrapped them. The keys of heir are
-// inherited, except for heir-listed.
+// inherited, and the operator lists heir-listed again.
 func recordInheritedKeys(t *testing.T, rel release) {
 	n := newNode(t, t.TempDir(), "n1")
 	n.metrics = ""
