@@ -170,7 +170,11 @@ func (d clusterDriver) linkSecondKey(user, other string) {
 	if code == nil {
 		d.t.Fatalf("no code: %s", result)
 	}
-	d.sendLines(other, "/key "+code[1])
+	// The link ends the session, and an old release may then report an unknown outcome.
+	if r := runChatSession(d.t, d.n1.SSH, other, "/key "+code[1]); r.Exit != exitUnknown {
+		d.requireSuccess(other, r)
+	}
+	d.sendLines(user, "/key").Want(d.t, 0, fingerprint(other)[:12])
 }
 
 // forceSnapshots appends more than the 1,024 log entries that trigger a snapshot, and waits until each node has
