@@ -8,6 +8,7 @@ import (
 
 	"moniker/cmd/moniker/backup"
 	"moniker/fsm"
+	"moniker/test/support/ports"
 )
 
 func TestRecordedBackupGivesSameAdminOutput(t *testing.T) {
@@ -25,7 +26,8 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, releasesSince("0.2.0"), func(t *testing.T, r release) {
 		skipOlderReleaseUnlessLong(t, r)
-		n := restoreCluster(t, program, r.dataPath("backup"))
+		push := pushServerOfRecordedTopics(t, r)
+		n := restoreClusterWithPush(t, program, r.dataPath("backup"), push)
 		checkRaised(t, n)
 		old := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)
@@ -38,18 +40,35 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 
 		t.Run("by the previous release", func(t *testing.T) {
 			requireReleaseBinaries(t)
-			n := restoreCluster(t, buildPreviousRelease(t), newBackup)
+			push.pushes.Clear()
+			n := restoreClusterWithPush(t, buildPreviousRelease(t), newBackup, push)
 			checkRecordedUserData(t, r, n, n, n)
 		})
 	})
+}
+
+// pushServerOfRecordedTopics starts a push server at which the release's recorded topics work. From 0.8.0 on, a topic
+// works only at the address for which it was made.
+func pushServerOfRecordedTopics(t *testing.T, r release) *pushServer {
+	t.Helper()
+	if r.level >= 7 {
+		return recordedNodes(t, r)[0].push
+	}
+	return startPushServer(t, ports.FreeAddr(t))
 }
 
 // restoreCluster creates a one-node cluster from a backup file with the given binary, and returns the running node. A
 // backup has no options of serve, so the node gets a new push server. The node admits the users of the backup.
 func restoreCluster(t *testing.T, program, file string) *node {
 	t.Helper()
+	return restoreClusterWithPush(t, program, file, startPushServer(t, ports.FreeAddr(t)))
+}
+
+// restoreClusterWithPush restores a backup to a running node that uses the given push server.
+func restoreClusterWithPush(t *testing.T, program, file string, push *pushServer) *node {
+	t.Helper()
 	n := newRestoredNode(t, program, file)
-	n.enablePush(t)
+	n.usePush(push)
 	n.start(t, program)
 	n.resumeLogins(t)
 	return n

@@ -66,7 +66,12 @@ func (p *pushServer) await(t *testing.T, topic string) pushRequest {
 // enablePush gives the node a push server of its own from its next start on.
 func (n *node) enablePush(t *testing.T) {
 	t.Helper()
-	n.push = startPushServer(t, ports.FreeAddr(t))
+	n.usePush(startPushServer(t, ports.FreeAddr(t)))
+}
+
+// usePush makes the node send its pushes to a server from its next start on.
+func (n *node) usePush(push *pushServer) {
+	n.push = push
 	n.env = append(n.env, "MONIKER_PUSH="+n.push.url)
 }
 
