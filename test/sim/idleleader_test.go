@@ -72,6 +72,7 @@ func TestIdleLeaderWithoutMajorityStepsDown(t *testing.T) {
 	}
 }
 
+// Followers wait 300 ms, and the last heartbeat is at most 60 ms old.
 func TestShortSilenceOfIdleLeaderCausesNoElection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -82,7 +83,7 @@ func TestShortSilenceOfIdleLeaderCausesNoElection(t *testing.T) {
 		for trial := range 12 {
 			idleFor(trial)
 			c.Isolate(leader)
-			time.Sleep(255 * time.Millisecond) // virtual time
+			time.Sleep(235 * time.Millisecond) // virtual time
 			c.Net.HealAll()
 		}
 		if now := c.Leader().Counts().Term; now != term {

@@ -18,10 +18,6 @@ const heartbeatWait = 100 * time.Millisecond
 // get theirs at once. The longest silence stays the same.
 const heartbeatInterval = timing.FastTimeout / 5
 
-// heartbeatSlack is added to a follower's timeout. When a leader falls silent, its last heartbeat is on average this
-// much older than it would be without the shared tick. Short silences would otherwise cause more elections.
-const heartbeatSlack = 20 * time.Millisecond
-
 // heartbeatSender sends raft's heartbeats in a way that keeps a slow disk or link from deposing the leader. Raft
 // steps down when a majority has not responded for LeaderLeaseTimeout, which cannot exceed the followers' timeout.
 // heartbeatSender therefore reports an in-flight heartbeat as successful until the last real response is older than

@@ -77,7 +77,7 @@ func (t *TimeoutTuner) update(backoff time.Duration) {
 	c := old
 	c.HeartbeatTimeout = t.initial.HeartbeatTimeout
 	if t.raft.State() != raft.Leader {
-		c.HeartbeatTimeout = max(c.HeartbeatTimeout+heartbeatSlack, t.timing.ContactTimeout(), backoff)
+		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.ContactTimeout(), backoff)
 	}
 	c.ElectionTimeout = max(t.initial.ElectionTimeout, t.timing.VotingTimeout(), c.HeartbeatTimeout) // raft requires the last
 	if c == old {

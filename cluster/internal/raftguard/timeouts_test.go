@@ -57,14 +57,14 @@ func TestLeaderResetsTimeouts(t *testing.T) {
 		request := &raft.AppendEntriesRequest{RPCHeader: headerFrom("n2"), Term: 9}
 		f.mustSend(request, nil)
 		tuner.Wake()
-		f.mustHaveTimeouts("after the first heartbeat", timing.FastTimeout+heartbeatSlack)
+		f.mustHaveTimeouts("after the first heartbeat", timing.FastTimeout)
 
 		request.PrevLogEntry, request.PrevLogTerm = 10, 2
 		request.Entries = []*raft.Log{{Index: 11, Term: 9, Type: raft.LogNoop}}
 		f.mustSend(request, nil)
 		time.Sleep(time.Second)
 		tuner.Wake()
-		f.mustHaveTimeouts("after that leader has failed", timing.FastTimeout+heartbeatSlack)
+		f.mustHaveTimeouts("after that leader has failed", timing.FastTimeout)
 	})
 }
 
@@ -72,7 +72,7 @@ func TestIsolatedNodeKeepsShortTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := newTunedFollower(t)
 		time.Sleep(time.Minute) // virtual time
-		f.mustHaveTimeouts("after a minute of failed pre-votes", timing.FastTimeout+heartbeatSlack)
+		f.mustHaveTimeouts("after a minute of failed pre-votes", timing.FastTimeout)
 	})
 }
 

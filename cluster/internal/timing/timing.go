@@ -13,7 +13,7 @@ import (
 
 // Thresholds.
 const (
-	FastTimeout   = 300 * time.Millisecond // heartbeat and election timeout in a fast cluster, to which followers add a little
+	FastTimeout   = 300 * time.Millisecond // heartbeat and election timeout in a fast cluster
 	SlowThreshold = 100 * time.Millisecond // a disk write or round trip that takes at least this long counts as slow
 
 	electionSteps      = 8 // round trips and disk writes that an election may need, for new connections and for storing two terms, with a margin
