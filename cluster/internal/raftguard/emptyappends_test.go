@@ -33,7 +33,7 @@ func withFakeFollower(t *testing.T, test func(*testing.T, *fakeFollower)) {
 		f := &fakeFollower{answers: make(chan raft.RPCResponse, 1), leader: &Transport{
 			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
 			addressChanges: newAddressChangeGuard(), disk: stallFor(t.Context(), 0),
-			heartbeats: newHeartbeatSender(func() time.Duration { return 0 }),
+			heartbeats: newHeartbeatSender(t.Context(), func() time.Duration { return 0 }),
 			backoff:    newAppendBackoff(t.Context(), func(raft.ServerID, uint64) bool { return false }),
 			notifier:   newCommitNotifier(func() uint64 { return 0 }, nil),
 		}}

@@ -1,11 +1,13 @@
 package raftguard
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/timing"
 )
 
@@ -26,6 +28,7 @@ const heartbeatInterval = timing.FastTimeout / 5
 // Reporting success early is safe, because raft's leader lease only determines when a partitioned leader steps down.
 // Commits and reads still need responses from a real majority (see leader.Reader).
 type heartbeatSender struct {
+	ctx            context.Context      // canceled when the node stops
 	contactTimeout func() time.Duration // see timing.Timing.ContactTimeout
 	started        time.Time            // heartbeats are due at multiples of heartbeatInterval after this time
 
@@ -33,8 +36,8 @@ type heartbeatSender struct {
 	followers map[raft.ServerID]*heartbeatState
 }
 
-func newHeartbeatSender(contactTimeout func() time.Duration) *heartbeatSender {
-	return &heartbeatSender{contactTimeout: contactTimeout, started: time.Now(), followers: map[raft.ServerID]*heartbeatState{}}
+func newHeartbeatSender(ctx context.Context, contactTimeout func() time.Duration) *heartbeatSender {
+	return &heartbeatSender{ctx: ctx, contactTimeout: contactTimeout, started: time.Now(), followers: map[raft.ServerID]*heartbeatState{}}
 }
 
 // heartbeatState tracks the heartbeats to one follower. Only the goroutine that sends them uses it.
@@ -61,7 +64,7 @@ func (h *heartbeatSender) send(to raft.ServerID, request *raft.AppendEntriesRequ
 	}
 	h.mu.Unlock()
 	if b.inFlight == nil {
-		time.Sleep(time.Until(b.due))
+		base.Sleep(h.ctx, time.Until(b.due))
 		b.due = h.started.Add(time.Since(h.started).Truncate(heartbeatInterval) + heartbeatInterval)
 		answers := make(chan heartbeatResult, 1)
 		b.inFlight = answers

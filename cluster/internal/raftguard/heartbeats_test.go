@@ -14,7 +14,7 @@ import (
 func TestUnansweredHeartbeatIsReportedAsSuccessUntilTimeout(t *testing.T) {
 	for contact, timeout := range map[time.Duration]time.Duration{0: toleratedStall, 8 * time.Second: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHeartbeatSender(func() time.Duration { return contact })
+			h := newHeartbeatSender(t.Context(), func() time.Duration { return contact })
 			var request raft.AppendEntriesRequest
 			send := func() time.Duration {
 				began := time.Now()
@@ -42,7 +42,7 @@ func TestUnansweredHeartbeatIsReportedAsSuccessUntilTimeout(t *testing.T) {
 // Raft pauses for 30 to 60 ms after each response.
 func TestHeartbeatsShareOneTickAndLeaveNoLongerSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHeartbeatSender(func() time.Duration { return 0 })
+		h := newHeartbeatSender(t.Context(), func() time.Duration { return 0 })
 		var followers sync.WaitGroup
 		for seed, follower := range []raft.ServerID{"a", "b"} {
 			followers.Go(func() {

@@ -68,7 +68,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 	})
 	t := &Transport{
 		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.CheckNotStale, inbound: accepted, disk: disk,
-		heartbeats:     newHeartbeatSender(speed.ContactTimeout),
+		heartbeats:     newHeartbeatSender(env.Stopped(), speed.ContactTimeout),
 		addressChanges: newAddressChangeGuard(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
 			return v.IsLeaderInTerm(term) && v.IsServer(id.Node(to))
