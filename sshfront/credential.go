@@ -12,7 +12,8 @@ import (
 
 // credential is what a key or a certificate counts as.
 type credential struct {
-	key id.Fingerprint // identifies the client; a guest has a random value
+	key         id.Fingerprint // identifies the client; a guest has a random value
+	postQuantum bool           // the client has offered a key of the type mldsa44-ed25519, or a certificate of one
 
 	// bareKey is the key inside a certificate that the state knows by the certificate's own fingerprint. A renewal
 	// changes that fingerprint, so the session adds bareKey to the user's keys. It stays empty for a login through an

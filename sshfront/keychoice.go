@@ -23,14 +23,16 @@ var (
 	errTouchWaived = errors.New("the certificate waives the touch, and no listed authority vouches for it")
 )
 
+// anyNickname is a login name that no user owns.
+const anyNickname = ""
+
 // keySelector decides which of a client's keys identifies the client. An SSH client offers keys in its agent's order,
 // so the first key is not always the one that owns the requested nickname.
 //
-// If the first key may not use the nickname, it is verified and stored as the fallback, and the client gets a partial
+// If the first key lacks the highest keyRank, it is verified and stored as the fallback, and the client gets a partial
 // success (RFC 4252, 5.1). The client then offers its keys again. OpenSSH continues with the next key and offers the
-// fallback last. Other keys are refused unless they may use the nickname. If no key may, the fallback is accepted
-// when it is offered again, or when the client runs out of keys and tries keyboard-interactive. A team member's key
-// does not depend on the requested nickname, so it replaces a fallback that is not a team key.
+// fallback last. Other keys are refused unless they rank higher. The fallback is accepted when it is offered again, or
+// when the client runs out of keys and tries keyboard-interactive.
 //
 // Only clients that are known to continue after a partial success are asked for another key. All other clients are
 // identified by the first key that the allowlist admits. They learn from a banner why the keys before it are refused.
@@ -43,7 +45,7 @@ type keySelector struct {
 	// lack the key. While logins are suspended, the allowlist is not the reason for a refusal.
 	acceptsUnlisted bool
 
-	fallback     credential               // verified, but not allowed to use the requested nickname; initially zero
+	fallback     credential               // verified, but another key may rank higher; initially zero
 	fallbackBlob []byte                   // the fallback as the client offered it
 	fault        *pubkey.CertificateFault // of the offered certificate that was most likely meant for this server
 	unlisted     id.Fingerprint           // the first key that was refused as unlisted; the client has not proven it
@@ -56,6 +58,7 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 		return nil, err
 	}
 	offered, fault := newCredential(k.view, key, m.User(), time.Now())
+	offered.postQuantum = key.Type() == ssh.KeyAlgoMLDSA44Ed25519 || key.Type() == ssh.CertAlgoMLDSA44Ed25519
 	if fault != nil && (k.fault == nil || fault.Listed) {
 		k.fault = fault
 	}
@@ -68,7 +71,7 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	}
 	// An expired certificate of the fallback key is not a repetition, because a renewed certificate may follow it.
 	repeated := bytes.Equal(key.Marshal(), k.fallbackBlob)
-	if k.fallback.key != "" && !repeated && !k.canLogInAs(m.User(), offered.key) && !k.shouldReplaceFallback(offered.key) {
+	if !repeated && !k.outranksFallback(m.User(), offered) {
 		return nil, errAnotherKey
 	}
 	return offered.permissions(), nil
@@ -109,8 +112,8 @@ func explainUnlisted(key id.Fingerprint, fault *pubkey.CertificateFault) string 
 // key.
 func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, key ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
 	verified := credentialOf(p)
-	settled := k.fallback.key != "" && !k.shouldReplaceFallback(verified.key)
-	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.canLogInAs(m.User(), verified.key) {
+	settled := k.rank(m.User(), verified) == mayUseNickname || !k.outranksFallback(m.User(), verified)
+	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) {
 		return p, nil
 	}
 	k.fallback, k.fallbackBlob = verified, key.Marshal()
@@ -137,20 +140,56 @@ func (k *keySelector) handleNoKeysLeft(m ssh.ConnMetadata, ask ssh.KeyboardInter
 
 // faultFor returns the fault of the client's certificate if the chosen key is not admitted, and nil otherwise.
 func (k *keySelector) faultFor(chosen id.Fingerprint) *pubkey.CertificateFault {
-	const anyNickname = ""
-	if k.fault == nil || k.canLogInAs(anyNickname, chosen) {
+	if k.fault == nil || fsm.Query(k.view, func(st *fsm.State) bool { return chat.MayLogInAs(st, chosen, anyNickname) }) {
 		return nil
 	}
 	return k.fault
 }
 
-func (k *keySelector) canLogInAs(user string, key id.Fingerprint) bool {
-	return fsm.Query(k.view, func(st *fsm.State) bool { return chat.MayLogInAs(st, key, user) })
+// keyRank orders the keys of one client.
+type keyRank int
+
+const (
+	notAdmitted keyRank = iota
+	// newPostQuantum is a post-quantum key without an account. OpenSSH offers such a key before all others as soon as a
+	// user has one, and the user must stay in the account of their older key.
+	newPostQuantum
+	admitted
+	ofTeamMember // does not depend on the requested nickname
+	mayUseNickname
+)
+
+// rank returns the rank of a key for the requested nickname.
+func (k *keySelector) rank(user string, c credential) keyRank {
+	return fsm.Query(k.view, func(st *fsm.State) keyRank {
+		who, _ := st.Keys().Who(c.key)
+		_, hasLoggedIn := st.Users().Get(who)
+		isAdmitted, ofTeam := chat.MayLogInAs(st, c.key, anyNickname), isTeamKey(st, c.key)
+		switch {
+		case isAdmitted && c.postQuantum && !hasLoggedIn && !ofTeam && !st.IsOperator(who):
+			return newPostQuantum
+		case chat.MayLogInAs(st, c.key, user):
+			return mayUseNickname
+		case ofTeam:
+			return ofTeamMember
+		case isAdmitted:
+			return admitted
+		}
+		return notAdmitted
+	})
 }
 
-// shouldReplaceFallback reports whether key belongs to a team member and the fallback key does not.
-func (k *keySelector) shouldReplaceFallback(key id.Fingerprint) bool {
-	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.fallback.key) })
+// outranksFallback reports whether c ranks above the fallback, or there is no fallback yet. A key that is merely admitted
+// replaces only a new post-quantum key, so that a job whose key was removed does not continue as another user.
+func (k *keySelector) outranksFallback(user string, c credential) bool {
+	if k.fallback.key == "" {
+		return true
+	}
+	rank, fallback := k.rank(user, c), k.rank(user, k.fallback)
+	if rank == admitted {
+		return fallback == newPostQuantum
+	}
+	return rank > fallback
 }
 
 func isTeamKey(st *fsm.State, key id.Fingerprint) bool {

@@ -176,6 +176,49 @@ func TestPostQuantumKeyAndItsCertificatesLogIn(t *testing.T) {
 	}
 }
 
+func TestNewPostQuantumKeyDoesNotDisplaceOlderKey(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	h.LogInToLobby("alice")
+	h.LogInToLobby("bob")
+	signers := map[string]ssh.Signer{"alice": testkey.Signer("alice"), "stranger": testkey.Signer("stranger")}
+	for _, name := range []string{"new", "newer", "used", "operator"} {
+		signers[name] = rig.PostQuantumKey(name)
+	}
+	signers["certified"], _ = newCertSigner(t, signers["new"])
+	identity := func(name string) id.Identity { return pubkey.Of(signers[name].PublicKey()).Print.Own() }
+	openTerminalWithSigner(h, "carol", signers["used"]).WaitForText("#lobby carol> ")
+	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: identity("operator")})
+	expect := func(want, user string, keys ...string) {
+		t.Helper()
+		var offered []ssh.Signer
+		for _, name := range keys {
+			offered = append(offered, signers[name])
+		}
+		if got, err := logInWithSigners(h, "SSH-2.0-OpenSSH_10.7", user, offered); err != nil || got != identity(want) {
+			t.Errorf("%s with the keys %v is known as %s, want the key %s: %v", user, keys, got, want, err)
+		}
+	}
+	for _, user := range []string{"alice", "free", "bob"} {
+		expect("alice", user, "new", "alice")
+		expect("alice", user, "certified", "alice")
+		expect("alice", user, "new", "newer", "alice")
+		expect("new", user, "new")
+		expect("operator", user, "operator", "alice")
+	}
+	expect("used", "free", "used", "alice")
+	expect("used", "free", "new", "used")
+
+	w.MustApply(w.N1.Inc, fsm.Allow{Identity: identity("alice")})
+	w.MustApply(w.N1.Inc, fsm.Allow{Identity: identity("new")})
+	w.MustApply(w.N1.Inc, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
+	expect("alice", "free", "new", "alice")
+	expect("new", "free", "new", "stranger")
+	expect("new", "free", "newer", "new")
+	expect("new", "free", "stranger", "new")
+	expect("stranger", "bob", "stranger", "alice") // as for a job whose key was removed
+}
+
 // registerByCertificate creates a certificate for a user's key and claims the user's nickname under the certificate's
 // fingerprint. The cluster does not learn the underlying key.
 func registerByCertificate(h *fronttest.Server, user string) (ssh.Signer, id.Fingerprint) {
