@@ -22,7 +22,7 @@ const (
 	witnessSaveInterval = time.Minute       // how often the indexes are saved if they have changed
 )
 
-// sumName marks the checksum of the saved indexes. It has the form of one more node, which release 0.7.0 ignores. It comes
+// sumName marks the checksum of the saved indexes. It has the form of one more node, and older data lacks it. It comes
 // first, so that damage to an index cannot hide it.
 const sumName id.Node = "crc32"
 

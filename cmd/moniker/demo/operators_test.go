@@ -20,7 +20,7 @@ func TestDemoOpensItselfUnlessUserHasChosen(t *testing.T) {
 		"new or interrupted": {unset, "[]", true},
 		"closed by a user":   {`{"value":"1","set_at":"2026-01-06T10:52:08Z"}`, "[]", false},
 		"with listed keys":   {unset, "[{}]", false},
-		"open at level 6":    {`{"value":"0","set_at":null}`, "[]", false},
+		"already open":       {`{"value":"0","set_at":null}`, "[]", false},
 	} {
 		var opened atomic.Bool
 		d := &demo{Config: Config{Dir: t.TempDir()}}
