@@ -112,7 +112,7 @@ func explainUnlisted(key id.Fingerprint, fault *pubkey.CertificateFault) string 
 // key.
 func (k *keySelector) checkVerifiedKey(m ssh.ConnMetadata, key ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
 	verified := credentialOf(p)
-	settled := k.rank(m.User(), verified) == mayUseNickname || !k.outranksFallback(m.User(), verified)
+	settled := k.rank(m.User(), verified) == rankMayUseNickname || !k.outranksFallback(m.User(), verified)
 	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) {
 		return p, nil
 	}
@@ -150,44 +150,48 @@ func (k *keySelector) faultFor(chosen id.Fingerprint) *pubkey.CertificateFault {
 type keyRank int
 
 const (
-	notAdmitted keyRank = iota
-	// newPostQuantum is a post-quantum key without an account. OpenSSH offers such a key before all others as soon as a
+	rankNotAdmitted keyRank = iota
+	// rankNewPostQuantum is a post-quantum key without an account. OpenSSH offers such a key before all others as soon as a
 	// user has one, and the user must stay in the account of their older key.
-	newPostQuantum
-	admitted
-	ofTeamMember // does not depend on the requested nickname
-	mayUseNickname
+	rankNewPostQuantum
+	rankRemoved
+	rankAdmitted
+	rankTeamMember // does not depend on the requested nickname
+	rankMayUseNickname
 )
 
 // rank returns the rank of a key for the requested nickname.
 func (k *keySelector) rank(user string, c credential) keyRank {
 	return fsm.Query(k.view, func(st *fsm.State) keyRank {
-		who, _ := st.Keys().Who(c.key)
+		who, valid := st.Keys().Who(c.key)
 		_, hasLoggedIn := st.Users().Get(who)
 		isAdmitted, ofTeam := chat.MayLogInAs(st, c.key, anyNickname), isTeamKey(st, c.key)
 		switch {
 		case isAdmitted && c.postQuantum && !hasLoggedIn && !ofTeam && !st.IsOperator(who):
-			return newPostQuantum
+			return rankNewPostQuantum
 		case chat.MayLogInAs(st, c.key, user):
-			return mayUseNickname
+			return rankMayUseNickname
 		case ofTeam:
-			return ofTeamMember
+			return rankTeamMember
 		case isAdmitted:
-			return admitted
+			return rankAdmitted
+		case !valid:
+			return rankRemoved
 		}
-		return notAdmitted
+		return rankNotAdmitted
 	})
 }
 
-// outranksFallback reports whether c ranks above the fallback, or there is no fallback yet. A key that is merely admitted
-// replaces only a new post-quantum key, so that a job whose key was removed does not continue as another user.
+// outranksFallback reports whether c ranks above the fallback, or there is no fallback yet. A key that is removed or
+// merely admitted replaces only a new post-quantum key, so that a job whose key is refused does not continue as another
+// user.
 func (k *keySelector) outranksFallback(user string, c credential) bool {
 	if k.fallback.key == "" {
 		return true
 	}
 	rank, fallback := k.rank(user, c), k.rank(user, k.fallback)
-	if rank == admitted {
-		return fallback == newPostQuantum
+	if rank == rankRemoved || rank == rankAdmitted {
+		return fallback == rankNewPostQuantum
 	}
 	return rank > fallback
 }

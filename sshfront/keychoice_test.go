@@ -209,6 +209,15 @@ func TestNewPostQuantumKeyDoesNotDisplaceOlderKey(t *testing.T) {
 	expect("used", "free", "used", "alice")
 	expect("used", "free", "new", "used")
 
+	h.LogInToLobby("job")
+	signers["removed"] = testkey.Signer("job")
+	job := identity("removed")
+	w.MustApply(w.N1.Inc, fsm.AssignKey{Who: job, Key: testkey.ID("spare").First()})
+	w.MustApply(w.N1.Inc, fsm.RevokeKey{Who: job, Key: job.First()})
+	expect("removed", "job", "new", "removed", "alice") // the session then refuses the key
+	expect("removed", "free", "new", "removed")
+	expect("removed", "free", "removed", "new")
+
 	w.MustApply(w.N1.Inc, fsm.Allow{Identity: identity("alice")})
 	w.MustApply(w.N1.Inc, fsm.Allow{Identity: identity("new")})
 	w.MustApply(w.N1.Inc, fsm.SetSetting{Name: setting.Allowlist, Value: 1})
@@ -216,7 +225,7 @@ func TestNewPostQuantumKeyDoesNotDisplaceOlderKey(t *testing.T) {
 	expect("new", "free", "new", "stranger")
 	expect("new", "free", "newer", "new")
 	expect("new", "free", "stranger", "new")
-	expect("stranger", "bob", "stranger", "alice") // as for a job whose key was removed
+	expect("stranger", "bob", "stranger", "alice") // as for a job whose key is no longer listed
 }
 
 // registerByCertificate creates a certificate for a user's key and claims the user's nickname under the certificate's
