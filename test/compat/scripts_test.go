@@ -26,6 +26,10 @@ type script struct {
 	// A pty with neither size nor modes must deliver all of meant, even if the release does not. The promise holds for all
 	// line ends, or only for line feeds.
 	promised, promisedForLF bool
+
+	// racesReceipt is set if the script types during a login that may hold its line. Scheduling then decides, in either
+	// release, whether the line arrives before the client's receipt. A promise takes precedence.
+	racesReceipt bool
 }
 
 // Steps that send nothing.
@@ -57,11 +61,11 @@ func scripts() []script {
 		{name: "close", setup: visitLobby, steps: early("one|two|"), meant: lobby, promised: true},
 		{name: "quit", setup: visitLobby, steps: early("one|two|/quit|"), meant: lobby, promised: true},
 		{name: "prompt", steps: prompted("one|", "two|", "/quit|"), meant: lobby, promised: true},
-		{name: "two rooms", setup: joinOps, steps: early("one|/quit|"), meant: ops[:1], promised: true},
+		{name: "two rooms", setup: joinOps, steps: early("one|/quit|"), meant: ops[:1], promised: true, racesReceipt: true},
 		{name: "prompt, two rooms", setup: joinOps, steps: prompted("one|", "two|", "/quit|"), meant: ops, promised: true},
-		{name: "other terminal", setup: keepTerminalOpen, steps: early("one|/quit|"), meant: lobby[:1], promised: true},
+		{name: "other terminal", setup: keepTerminalOpen, steps: early("one|/quit|"), meant: lobby[:1], promised: true, racesReceipt: true},
 		{name: "prompt, other terminal", setup: keepTerminalOpen, steps: prompted("one|", "/quit|"), meant: lobby[:1], promised: true},
-		{name: "saved draft", setup: saveDraftInOps, steps: early("one|/quit|"), meant: ops[:1], promised: true},
+		{name: "saved draft", setup: saveDraftInOps, steps: early("one|/quit|"), meant: ops[:1], promised: true, racesReceipt: true},
 		{name: "prompt, saved draft", setup: saveDraftInOps, hurried: true, steps: prompted("one|", "/quit|"), meant: ops[:1]},
 		{name: "join", setup: joinOps, steps: early("/join #dev|one|/quit|"), meant: []string{"#dev one"}, promised: true},
 		{name: "prompt, join", steps: prompted("/join #ops|", "one|", "two|", "/quit|"), meant: ops, promised: true},
@@ -200,7 +204,7 @@ func (r scriptRun) check(got, byRelease []string) error {
 		return fmt.Errorf("delivered %q, but the script means %q", got, r.meant)
 	}
 	want := slices.DeleteFunc(slices.Clone(byRelease), func(m string) bool { return !r.intends(m) })
-	if !isSubsequence(want, got) {
+	if !r.racesReceipt && !isSubsequence(want, got) {
 		return fmt.Errorf("delivered %q, but the release delivers %q", got, byRelease)
 	}
 	return nil
