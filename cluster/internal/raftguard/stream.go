@@ -48,8 +48,8 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	return shortenRepeats(conn, conn.Proto), nil
 }
 
-// shortenRepeats wraps a connection for raft. A heartbeat has about 300 bytes and its response 200, but each equals the
-// one before it while the cluster is idle.
+// shortenRepeats wraps a connection for raft. A heartbeat and its response take several hundred bytes, but each equals
+// the one before it while the cluster is idle.
 func shortenRepeats(conn net.Conn, proto string) net.Conn {
 	if proto == PreviousProto {
 		return conn
