@@ -10,13 +10,15 @@ import (
 
 // A message can alert a whole room in two ways. An @here mentions the members who are connected, and a call mentions
 // every member. Calls of people, calls of bots and @here have separate intervals, so that neither a storm of alerts
-// nor an @here can block a person's call.
+// nor an @here can block a person's call. A closed server has no interval between calls, because it would drop the
+// second alert of a night. The pusher limits how often each phone rings.
 //
 // A direct message can be a call too. It alerts only its recipient, so it has no interval and changes no room.
 
 const (
 	callLevel       = 6
 	directCallLevel = 7
+	everyCallLevel  = 8
 	callInterval    = id.Minute // between two calls of people in a room
 )
 
@@ -40,6 +42,8 @@ func (s *State) MayCall(name string, who id.Identity) Answer {
 		return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: callLevel}}
 	case s.setting.Get(setting.Allowlist) == 0 && !s.IsRoomOperator(name, who):
 		return refuse(NotOperator)
+	case s.setting.Get(setting.Allowlist) != 0 && s.meta.level >= everyCallLevel:
+		return s.checkAlert(name, who, 0, 0)
 	case isBot:
 		return s.checkAlert(name, who, r.Called.ByBot, s.setting.Span(setting.HereInterval))
 	}
