@@ -64,6 +64,7 @@ type Node struct {
 	scrubber      *scrub.Scrubber
 	disk          *survey.DiskMonitor
 	backupFailure func() (cause string, retryIn time.Duration) // may be nil
+	pushReport    atomic.Pointer[func() PushReport]            // nil until ReportPush
 
 	// Communication with other nodes.
 	peers         *peer.Peers
@@ -391,6 +392,7 @@ func (n *Node) onPeersMeasured() {
 // onPeerReport is called with each report received from another node.
 func (n *Node) onPeerReport(node id.Node, r peer.Report) {
 	n.witness.Record(node, r.Applied)
+	n.survey.OnPeerReport(node, r)
 	archiver.OnPeerReport(n.archiver, r.Archive)
 	n.erasedCounter.Merge(r.ErasedBySize)
 	n.configuration.CompareWithPeer(r.Configuration, r.LostConfiguration)
@@ -417,6 +419,7 @@ func (n *Node) localReport() peer.Report {
 	if n.backupFailure != nil {
 		r.BackupFailure.Cause, r.BackupFailure.RetryIn = n.backupFailure()
 	}
+	r.Push = n.ownPushReport()
 	r.Leader, _, _ = n.view.Leader()
 	r.ErasedBySize = n.erasedCounter.Get()
 	_, r.CA = n.port.Credentials()

@@ -90,9 +90,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
 	wg.Go(func() { s.watchHostKeys(ctx) })
-	if pusher := s.Host.Pusher(); pusher != nil {
-		wg.Go(func() { pusher.Run(ctx) })
-	}
+	wg.Go(func() { s.Host.RunPushes(ctx) })
 	for pause := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {

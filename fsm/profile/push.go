@@ -31,3 +31,8 @@ func (t *Table) SetPushTopicExposed(tn *turn.Turn, who id.Identity, exposed bool
 	t.put(tn, r)
 	r.serializePushTopicExposed(tn.Journal.Put(table.ExposedPushTopics))
 }
+
+// AnyHasPushTopic reports whether some user has a topic. It may read all rows.
+func (t *Table) AnyHasPushTopic() bool {
+	return t.rows.Any(func(r Row) bool { return r.PushTopic != "" })
+}

@@ -51,6 +51,7 @@ type NodeStatus struct {
 	DiskStall time.Duration // how long the node's disk has been stalled; zero if it is not, or if unknown
 
 	BackupFailure peer.BackupFailure // zero if unreachable
+	Push          peer.PushReport    // zero if unreachable
 }
 
 // BackupsFail reports whether the node's scheduled backups fail.

@@ -21,6 +21,7 @@ import (
 
 const (
 	measureEvery           = 5 * time.Second
+	measureEveryHurried    = time.Second            // interval between rounds while Hurry is called
 	measureEveryLeaderless = 500 * time.Millisecond // interval between rounds while no leader is known
 	measureTimeout         = 3 * time.Second
 )
@@ -35,11 +36,16 @@ type Survey struct {
 	others  *Observer
 
 	progress progressTracker
+	pushes   pushReports
+	hurry    chan struct{}
 }
 
 // New returns a Survey.
 func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peers *peer.Peers, others *Observer) *Survey {
-	return &Survey{env: env, view: v, machine: m, timing: t, peers: peers, others: others}
+	return &Survey{
+		env: env, view: v, machine: m, timing: t, peers: peers, others: others,
+		pushes: pushReports{byNode: map[id.Node]peer.PushReport{}}, hurry: make(chan struct{}, 1),
+	}
 }
 
 // Run measures the other nodes periodically until ctx ends. After each round it updates the timeouts, logs any
@@ -50,22 +56,43 @@ func (s *Survey) Run(ctx context.Context, onMeasured func()) {
 		s.runMeasurementRound(ctx)
 		s.logProblems(&logged)
 		onMeasured()
-		if _, _, known := s.view.Leader(); known {
-			base.Sleep(ctx, measureEvery)
-		} else {
-			base.Sleep(ctx, measureEveryLeaderless)
-		}
+		s.awaitNextRound(ctx)
+	}
+}
+
+func (s *Survey) awaitNextRound(ctx context.Context) {
+	if _, _, known := s.view.Leader(); !known {
+		base.Sleep(ctx, measureEveryLeaderless)
+		return
+	}
+	base.Sleep(ctx, measureEveryHurried)
+	select {
+	case <-time.After(measureEvery - measureEveryHurried):
+	case <-s.hurry:
+	case <-ctx.Done():
+	}
+}
+
+// Hurry makes the next round begin at most a second after the last one has ended. It does not block.
+func (s *Survey) Hurry() {
+	select {
+	case s.hurry <- struct{}{}:
+	default:
 	}
 }
 
 func (s *Survey) runMeasurementRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
-	voters, reports := s.view.Voters(), s.fetchReports(ctx)
+	voters := s.view.Voters()
+	reports := s.fetchReports(ctx)
 	s.progress.recordRound(reports, s.env.Clock.Boot())
 	answered := map[id.Node]bool{}
 	for node, r := range reports {
 		answered[node] = r != nil
+		if r == nil {
+			s.pushes.forget(node)
+		}
 	}
 	s.timing.RecordRespondingNodes(answered)
 	s.timing.UpdateTimeouts(s.env.Self, voters)
@@ -154,6 +181,7 @@ func (s *Survey) buildNodeStatuses(reports map[id.Node]*peer.Report, requestedAt
 		n.Disk = r.Disk
 		n.DiskStall = r.DiskStall
 		n.BackupFailure = r.BackupFailure
+		n.Push = r.Push
 		n.ErasedBySize = r.ErasedBySize
 		n.Stale = r.LostConfiguration != 0
 		if r.Health != incarnation.Serving.String() {

@@ -32,7 +32,7 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: host.Config{
 			NodeName: p.record.Name, Cluster: frontadapter.Cluster(n), Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
-			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport,
+			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport, PushReports: frontadapter.PushReports(n),
 			Health: func() host.Health { return frontadapter.Health(n) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},

@@ -78,7 +78,7 @@ func (c *Client) Identity() id.Identity { return c.who }
 func (c *Client) Actor() chat.Actor {
 	return chat.Actor{
 		View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName, PushURL: c.host.PushURL,
-		Who: c.who, Key: c.key, Lang: c.Lang(),
+		Who: c.who, Key: c.key, Lang: c.Lang(), Pushes: c.host.pushes,
 	}
 }
 

@@ -30,6 +30,8 @@ type Config struct {
 	PushURL       string            // the ntfy server, without a path or a final slash; if empty, the node makes no requests
 	PushToken     string            // access token for the ntfy server; may be empty
 	PushTransport http.RoundTripper // defaults to http.DefaultTransport
+	PushOff       bool              // the node has no PushURL on purpose
+	PushReports   PushReports       // if nil, the node knows no report, and pushes while it leads
 }
 
 // Limits holds the timeouts that bound how long clients can make the server wait. Zero means the default. Limits on
@@ -84,6 +86,9 @@ func (c Config) withDefaults() Config {
 	if c.Health == nil {
 		c.Health = func() Health { return Health{State: Serving} }
 	}
+	if c.PushReports == nil {
+		c.PushReports = noPushReports{}
+	}
 	if c.Others == nil {
 		c.Others = func(string, string) []string { return nil }
 	}
@@ -109,6 +114,7 @@ type Host struct {
 	fanout       fanout
 	archiveLocks userLocks
 	pusher       *push.Pusher // nil without PushURL
+	lacksPushURL atomic.Bool  // the node has no PushURL, although phones are subscribed
 }
 
 // New returns a new Host. The Config must be valid.
@@ -120,6 +126,7 @@ func New(c Config) *Host {
 	h.fanout.groups = map[subscriberGroup]*subscriberSet{}
 	h.fanout.routes.view = h.View
 	h.pusher = newPusher(h.Config)
+	h.PushReports.Offer(h.PushReport)
 	return h
 }
 

@@ -2,33 +2,93 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat/push"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/chat/pushtopic"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 )
+
+// addressCheckInterval is how often a node without an ntfy server looks for users with a push address.
+const addressCheckInterval = 5 * time.Second
+
+// PushReports exchanges the nodes' reports about their pushes. No method blocks.
+type PushReports interface {
+	// Offer sets the function that supplies this node's report.
+	Offer(own func() pushstate.Report)
+	// OfVoters returns the reports of the voters in the majority, by name. Those of other nodes are a few seconds old.
+	OfVoters() map[string]pushstate.Report
+	// Refresh fetches the reports of the other nodes within about a second.
+	Refresh()
+}
+
+type noPushReports struct{}
+
+func (noPushReports) Offer(func() pushstate.Report)         {}
+func (noPushReports) OfVoters() map[string]pushstate.Report { return nil }
+func (noPushReports) Refresh()                              {}
 
 // newPusher returns the node's pusher, or nil if the node has no ntfy server.
 func newPusher(c Config) *push.Pusher {
 	if c.PushURL == "" {
 		return nil
 	}
-	role := func() push.Role {
-		switch h := c.Health(); {
-		case h.Leader != "" && h.Leader != c.NodeName:
-			return push.Follower
-		case h.Leader != "" && h.State == Serving:
-			return push.Leader
-		}
-		return push.Undecided
-	}
 	return push.New(push.Config{
 		URL: c.PushURL, Token: c.PushToken, Transport: c.PushTransport,
-		View: c.Cluster.View, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: role, Now: c.Now, Logger: c.Logger.Named("push"),
+		View: c.Cluster.View, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: c.pushRole, RefreshRole: c.PushReports.Refresh,
+		Now: c.Now, Logger: c.Logger.Named("push"),
 	})
+}
+
+func (c Config) pushRole() push.Role {
+	h := c.Health()
+	chosen, _ := pushstate.Choose(h.Leader, c.PushReports.OfVoters())
+	isChosen := chosen == c.NodeName
+	switch {
+	case h.Leader == "":
+		return push.Undecided
+	case !isChosen && h.Leader != c.NodeName:
+		return push.Idle
+	case h.State != Serving:
+		return push.Undecided
+	case !isChosen:
+		return push.Relieved
+	}
+	return push.Chosen
+}
+
+// pushes implements chat.Actor.Pushes.
+func (h *Host) pushes() pushstate.State {
+	h.PushReports.Refresh()
+	_, state := pushstate.Choose(h.Health().Leader, h.PushReports.OfVoters())
+	return state
+}
+
+// PushReport returns whether this node can push. It does not block.
+func (h *Host) PushReport() pushstate.Report {
+	switch {
+	case h.pusher != nil:
+		return h.pusher.Report()
+	case h.lacksPushURL.Load():
+		return pushstate.Report{State: pushstate.Failing, Cause: "it has no --push, although users have push addresses. If that is intended, start it with --push off"}
+	}
+	return pushstate.Report{State: pushstate.Off}
+}
+
+// RunPushes sends the node's pushes and keeps PushReport current, until ctx ends.
+func (h *Host) RunPushes(ctx context.Context) {
+	switch {
+	case h.pusher != nil:
+		h.pusher.Run(ctx)
+	case !h.PushOff:
+		for running := true; running; running = sleepOrWake(ctx, addressCheckInterval, nil) {
+			h.lacksPushURL.Store(fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic() }))
+		}
+	}
 }
 
 // Pusher returns the node's pusher, or nil if the node sends no pushes.

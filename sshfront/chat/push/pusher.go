@@ -14,6 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
 )
@@ -26,8 +27,9 @@ type Role byte
 // The roles of a node.
 const (
 	Undecided Role = iota // the node has no majority; it keeps its waiting messages, because it may lead again
-	Leader
-	Follower
+	Idle
+	Chosen
+	Relieved
 )
 
 // Config holds what a Pusher needs from its node.
@@ -36,12 +38,13 @@ type Config struct {
 	Token     string            // may be empty
 	Transport http.RoundTripper // nil means http.DefaultTransport
 
-	View    func(func(*fsm.State))
-	Feed    Feed
-	Archive chathistory.Archive // may be nil
-	Role    func() Role
-	Now     func() time.Time // the wall clock with which this node stamps messages as leader
-	Logger  hclog.Logger
+	View        func(func(*fsm.State))
+	Feed        Feed
+	Archive     chathistory.Archive // may be nil
+	Role        func() Role
+	RefreshRole func()
+	Now         func() time.Time // the wall clock with which this node stamps messages as leader
+	Logger      hclog.Logger
 }
 
 // Pusher sends the pushes of a node. Its methods are safe for concurrent use.
@@ -95,7 +98,7 @@ func (p *Pusher) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for pending.hasNext(p.server.limiter.capacity(time.Now())) && p.config.Role() == Leader {
+		for pending.hasNext(p.server.limiter.capacity(time.Now())) && p.config.Role() == Chosen {
 			next := pending.start()
 			running.Go(func() { results <- p.send(ctx, next) })
 		}
@@ -107,9 +110,9 @@ func (p *Pusher) Run(ctx context.Context) {
 func (p *Pusher) poll(found *scanner, pending *schedule) *scanner {
 	pending.clear()
 	switch p.config.Role() {
-	case Follower:
+	case Idle:
 		return nil
-	case Leader:
+	case Chosen, Relieved:
 		if found == nil {
 			found = newScanner(p.config.View, p.config.Feed, p.config.Now)
 		}
@@ -175,3 +178,6 @@ func (p *Pusher) admitTest(who id.Identity, now time.Time) time.Duration {
 	p.tested[who] = now
 	return 0
 }
+
+// Report returns whether this node can push. It does not block.
+func (p *Pusher) Report() pushstate.Report { return pushstate.Report{State: pushstate.Working} }

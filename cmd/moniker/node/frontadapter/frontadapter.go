@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/pushstate"
 )
 
 // Health returns the health of a node, for host.Config.
@@ -23,6 +24,33 @@ func Health(n *cluster.Node) host.Health {
 	}
 	return host.Health{State: states[h.State], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader, DiskStalled: h.DiskStalled}
 }
+
+// PushReport returns a report that the cluster has carried.
+func PushReport(r cluster.PushReport) pushstate.Report {
+	return pushstate.Report{State: pushstate.State(r.State), Cause: r.Cause}
+}
+
+// PushReports returns a node as a host.PushReports.
+func PushReports(n *cluster.Node) host.PushReports { return pushReportsAdapter{n} }
+
+type pushReportsAdapter struct{ node *cluster.Node }
+
+func (p pushReportsAdapter) Offer(own func() pushstate.Report) {
+	p.node.ReportPush(func() cluster.PushReport {
+		r := own()
+		return cluster.PushReport{State: string(r.State), Cause: r.Cause}
+	})
+}
+
+func (p pushReportsAdapter) OfVoters() map[string]pushstate.Report {
+	all := map[string]pushstate.Report{}
+	for name, r := range p.node.PushReports() {
+		all[name] = PushReport(r)
+	}
+	return all
+}
+
+func (p pushReportsAdapter) Refresh() { p.node.RefreshReports() }
 
 // Cluster returns a node as a host.Cluster.
 func Cluster(n *cluster.Node) host.Cluster { return clusterAdapter{n} }
