@@ -57,8 +57,10 @@ func (c Config) pushRole() push.Role {
 		return push.Undecided
 	case !isChosen:
 		return push.Relieved
+	case h.Leader != c.NodeName:
+		return push.StandIn
 	}
-	return push.Chosen
+	return push.Leader
 }
 
 // pushes implements chat.Actor.Pushes.

@@ -99,7 +99,7 @@ func TestUserGetsOneCallAMinute(t *testing.T) {
 
 func TestCallHas16RequestsInFlightAndGoesFirst(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(func(http.ResponseWriter, request) { <-time.After(2 * time.Second) })
+		f.answerWith(delayBy(2 * time.Second))
 		f.alertUsers(10)
 		f.AssertEqual("mentions", len(f.requestsWithin(31500*time.Millisecond)), 1)
 		f.callUsers(40)

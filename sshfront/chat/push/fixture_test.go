@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -43,8 +46,33 @@ type fixture struct {
 
 	mu       sync.Mutex
 	health   host.Health
+	others   map[string]pushstate.Report // the reports of the other voters
+	own      func() pushstate.Report
 	handler  func(http.ResponseWriter, request)
-	requests []request
+	requests []request // the pushes
+
+	checkHandler func(http.ResponseWriter, request)
+	checks       []request
+	refreshes    atomic.Int64
+}
+
+// Offer, OfVoters and Refresh implement host.PushReports.
+func (f *fixture) Offer(own func() pushstate.Report) { f.own = own }
+func (f *fixture) Refresh()                          { f.refreshes.Add(1) }
+
+func (f *fixture) OfVoters() map[string]pushstate.Report {
+	all := map[string]pushstate.Report{"n1": f.own()}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.Copy(all, f.others)
+	return all
+}
+
+// setOther sets the report of the voter n2.
+func (f *fixture) setOther(s pushstate.State) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.others = map[string]pushstate.Report{"n2": {State: s}}
 }
 
 func withFixture(t *testing.T, test func(*fixture)) {
@@ -53,6 +81,7 @@ func withFixture(t *testing.T, test func(*fixture)) {
 		f.setHealth("n1", host.Serving)
 		f.server = fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) {
 			c.PushURL, c.PushToken, c.PushTransport = "https://ntfy.example.org", token, f
+			c.PushReports = f
 			c.Logger = hclog.New(&hclog.LoggerOptions{Output: &f.log, Level: hclog.Trace})
 			c.Health = func() host.Health {
 				f.mu.Lock()
@@ -87,7 +116,19 @@ func (f *fixture) answerWith(handler func(http.ResponseWriter, request)) {
 	f.handler = handler
 }
 
+// answerAllWith sets how ntfy answers both pushes and checks.
+func (f *fixture) answerAllWith(handler func(http.ResponseWriter, request)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.handler = handler
+	f.checkHandler = handler
+}
+
 func hang(_ http.ResponseWriter, r request) { <-r.Context().Done() }
+
+func delayBy(d time.Duration) func(http.ResponseWriter, request) {
+	return func(http.ResponseWriter, request) { <-time.After(d) }
+}
 
 // refuseWith answers with a web page that quotes the secrets of the request.
 func refuseWith(status int) func(http.ResponseWriter, request) {
@@ -98,21 +139,37 @@ func refuseWith(status int) func(http.ResponseWriter, request) {
 	}
 }
 
-func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
-	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
+// denyWith answers as ntfy does if it refuses the token or the topic.
+func denyWith(status int) func(http.ResponseWriter, request) {
+	return func(w http.ResponseWriter, _ request) {
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"code":%d01,"http":%[1]d}`, status)
+	}
+}
+
+// receive records a push or a check, and returns its handler.
+func (f *fixture) receive(r request) func(http.ResponseWriter, request) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if r.Method == http.MethodGet {
+		f.checks = append(f.checks, r)
+		return f.checkHandler
+	}
 	var fields map[string]any
-	if err := json.NewDecoder(raw.Body).Decode(&fields); err != nil {
+	if err := json.NewDecoder(r.Body).Decode(&fields); err != nil {
 		f.Error(err)
 	}
 	for name, value := range fields {
 		r.fields[name] = fmt.Sprint(value)
 	}
-	f.mu.Lock()
 	f.requests = append(f.requests, r)
-	handler := f.handler
-	f.mu.Unlock()
+	return f.handler
+}
+
+func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
+	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
 	w := httptest.NewRecorder()
-	if handler != nil {
+	if handler := f.receive(r); handler != nil {
 		handler(w, r)
 	}
 	if err := raw.Context().Err(); err != nil {
@@ -124,7 +181,17 @@ func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// requestsWithin waits, and returns the requests since its last call.
+// checksWithin waits, and returns the checks since its last call.
+func (f *fixture) checksWithin(d time.Duration) []request {
+	f.Wait(d)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := f.checks
+	f.checks = nil
+	return all
+}
+
+// requestsWithin waits, and returns the pushes since its last call.
 func (f *fixture) requestsWithin(d time.Duration) []request {
 	f.Wait(d)
 	f.mu.Lock()

@@ -73,6 +73,16 @@ func (l *limiter) record(a answer, began, now time.Time) {
 	l.cause = a.explain()
 }
 
+// resume ends the pause after failures, unless the server limits the rate.
+func (l *limiter) resume(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !now.Before(l.pacedUntil) {
+		l.next = now
+		l.pause = 0
+	}
+}
+
 func (l *limiter) postponeLocked(until time.Time) {
 	if until.After(l.next) {
 		l.next = until

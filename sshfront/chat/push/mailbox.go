@@ -24,31 +24,45 @@ const (
 
 // entry is a message that waits for a push. It holds no text, because the message may be edited or deleted.
 type entry struct {
-	id           id.Event
-	author       id.Identity
-	due, expires time.Time
+	id          id.Event
+	author      id.Identity
+	posted, due time.Time
 }
 
 // newEntry returns the entry for a message of the given age.
 func newEntry(m *history.Message, age time.Duration, now time.Time) entry {
-	e := entry{id: m.ID, author: m.From, due: now, expires: now.Add(maxAge - age)}
+	e := entry{id: m.ID, author: m.From, posted: now.Add(-age), due: now}
 	if !m.Call {
 		e.due = now.Add(max(unreadDelay-age, minDelay))
 	}
 	return e
 }
 
-// mailboxKey names one of a user's two mailboxes. Calls have their own, so that other pushes never delay them.
+// lane is a kind of message that has its own mailbox for each user, so that the other kinds never delay it.
+type lane byte
+
+// The lanes, in the order in which they are served.
+const (
+	personalCalls lane = iota // the calls of people, and all calls of one user
+	botCalls                  // the calls of rooms by bots, which a storm repeats
+	mentions                  // all other messages for the user
+)
+
+// mailboxKey names one of a user's mailboxes.
 type mailboxKey struct {
-	who      id.Identity
-	forCalls bool
+	who  id.Identity
+	lane lane
 }
+
+func (k mailboxKey) isForCalls() bool { return k.lane != mentions }
 
 // mailbox holds the messages that wait for a push to one user.
 type mailbox struct {
 	mailboxKey
 	waiting map[string][]entry     // by place, oldest first
 	pushed  map[id.Event]time.Time // when recent messages were pushed, so that an edit repeats no push
+
+	backoffs map[string]backoff // by room; only in the lane botCalls
 
 	attempted time.Time           // the last attempt to push
 	mayRetry  bool                // the next attempt waits only for the limiter
@@ -58,7 +72,18 @@ type mailbox struct {
 }
 
 func newMailbox(key mailboxKey) *mailbox {
-	return &mailbox{mailboxKey: key, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}}
+	return &mailbox{mailboxKey: key, waiting: map[string][]entry{}, pushed: map[id.Event]time.Time{}, backoffs: map[string]backoff{}}
+}
+
+// mailboxes holds the mailboxes that are in use.
+type mailboxes map[mailboxKey]*mailbox
+
+// of returns a mailbox, which it creates if necessary.
+func (all mailboxes) of(key mailboxKey) *mailbox {
+	if all[key] == nil {
+		all[key] = newMailbox(key)
+	}
+	return all[key]
 }
 
 // add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
@@ -68,6 +93,9 @@ func (b *mailbox) add(place string, e entry) {
 	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
 	if known || !b.pushed[e.id].IsZero() {
 		return
+	}
+	if b.lane == botCalls {
+		b.backoffs[place] = b.backoffs[place].afterCall(e.posted)
 	}
 	all = slices.Insert(all, i, e)
 	if len(all) > maxEntries {
@@ -85,7 +113,7 @@ func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 		for len(all) > 0 && !all[0].id.After(read) {
 			all = all[1:]
 		}
-		for len(all) > 0 && now.After(all[0].expires) {
+		for len(all) > 0 && now.Sub(all[0].posted) > maxAge {
 			all = all[1:]
 			expired++
 		}
@@ -102,12 +130,16 @@ func (b *mailbox) isDue(st *fsm.State, now time.Time) bool {
 	if now.Sub(b.attempted) < minInterval && !b.mayRetry {
 		return false
 	}
-	for _, all := range b.waiting {
-		if slices.ContainsFunc(all, func(e entry) bool { return !now.Before(e.due) }) {
+	for place, all := range b.waiting {
+		if slices.ContainsFunc(all, func(e entry) bool { return b.isEntryDue(place, e, now) }) {
 			return now.Sub(b.succeeded) >= b.interval || b.hasReadSincePush(st)
 		}
 	}
 	return false
+}
+
+func (b *mailbox) isEntryDue(place string, e entry, now time.Time) bool {
+	return !now.Before(e.due) && !now.Before(b.backoffs[place].until)
 }
 
 // hasReadSincePush reports whether a read position has changed since the last push, or the user has read the first
@@ -136,7 +168,7 @@ func (b *mailbox) isUnused(now time.Time) bool {
 func (b *mailbox) due(now time.Time) (refs []chathistory.Ref) {
 	for place, all := range b.waiting {
 		for _, e := range all {
-			if !now.Before(e.due) {
+			if b.isEntryDue(place, e, now) {
 				refs = append(refs, chathistory.Ref{Place: place, ID: e.id})
 			}
 		}
@@ -154,15 +186,19 @@ func (b *mailbox) remove(refs []chathistory.Ref) {
 func (b *mailbox) recordPush(covered []chathistory.Ref) {
 	b.remove(covered)
 	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > maxAge })
+	maps.DeleteFunc(b.backoffs, func(_ string, old backoff) bool { return b.attempted.Sub(old.lastCall) > quietTime })
 	for _, ref := range covered {
 		b.pushed[ref.ID] = b.attempted
+		if old, backsOff := b.backoffs[ref.Place]; backsOff && !old.until.After(b.attempted) { // once for each room
+			b.backoffs[ref.Place] = old.afterPush(b.attempted)
+		}
 	}
 }
 
 // startInterval begins the interval from the last attempt, which has succeeded, to the next push.
 func (b *mailbox) startInterval(st *fsm.State) {
 	b.succeeded = b.attempted
-	if b.forCalls || b.interval == 0 || b.hasReadSincePush(st) {
+	if b.isForCalls() || b.interval == 0 || b.hasReadSincePush(st) {
 		b.interval = minInterval
 	} else {
 		b.interval = min(2*b.interval, maxInterval)

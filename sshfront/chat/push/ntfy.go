@@ -21,6 +21,7 @@ import (
 
 const (
 	requestTimeout = 10 * time.Second
+	checkTimeout   = 5 * time.Second
 	maxAnswerBytes = 64 << 10
 	maxDenials     = 6 // the tries of a call that gets 403
 
@@ -41,6 +42,7 @@ type ntfyClient struct {
 	url, token string
 	http       http.Client
 	limiter    limiter
+	monitor    *monitor
 
 	logger       hclog.Logger
 	warnings     rate.Sometimes
@@ -49,7 +51,7 @@ type ntfyClient struct {
 
 func newNtfyClient(c Config) *ntfyClient {
 	return &ntfyClient{
-		url: c.URL, token: c.Token, logger: c.Logger, warnings: rate.Sometimes{Interval: time.Minute},
+		url: c.URL, token: c.Token, monitor: newMonitor(c.Logger), logger: c.Logger, warnings: rate.Sometimes{Interval: time.Minute},
 		http: http.Client{
 			Transport:     c.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -66,22 +68,29 @@ type answer struct {
 	retryAfter time.Duration
 }
 
+// isDenialByNtfy reports whether ntfy itself has refused the login or the topic. The answer of a proxy has no code.
+func (a answer) isDenialByNtfy() bool { return a.isDenial() && a.code != 0 }
+
+func (a answer) isDenial() bool {
+	return a.status == http.StatusUnauthorized || a.status == http.StatusForbidden
+}
+
 // explain returns why the push was not accepted.
 func (a answer) explain() *lang.Phrase {
 	switch {
 	case a.status == 0:
 		return lang.New("the ntfy server cannot be reached")
-	case a.status == http.StatusUnauthorized, a.status == http.StatusForbidden:
+	case a.isDenialByNtfy():
 		return lang.New("the ntfy server denies access (HTTP %d). An operator must check --push-token", a.status)
 	case a.status == http.StatusTooManyRequests:
 		return lang.New("the limit of the ntfy server is reached")
-	case a.status < http.StatusBadRequest, a.status == http.StatusNotFound, a.status == http.StatusMethodNotAllowed:
+	case a.status < http.StatusBadRequest, a.isDenial(), a.status == http.StatusNotFound, a.status == http.StatusMethodNotAllowed:
 		return lang.New("the answer is not from an ntfy server (HTTP %d). An operator must check --push", a.status)
 	}
 	return lang.New("the ntfy server has answered with HTTP %d", a.status)
 }
 
-// publish sends one notification, and records its result in the limiter, the counters and the log.
+// publish sends one notification, and records its result in the limiter, the monitor, the counters and the log.
 func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 	began := time.Now()
 	a, err := c.postDespiteDenials(ctx, n)
@@ -89,6 +98,7 @@ func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 		return a
 	}
 	c.limiter.record(a, began, time.Now())
+	c.monitor.record(observation{answer: a, at: time.Now(), topic: n.topic, hasToken: c.token != ""})
 	if a.accepted {
 		c.sent.Add(1)
 		return a
@@ -132,15 +142,49 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 		return answer{}, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if c.token != "" {
-		request.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	response, err := c.http.Do(request)
+	response, err := c.do(request)
 	if err != nil {
 		return answer{turnedAway: isDialError(err)}, err
 	}
 	defer response.Body.Close()
 	return readAnswer(response), nil
+}
+
+// check tries the server and the token without publishing, and records the result. Pushes resume at once if the server
+// is back.
+func (c *ntfyClient) check(ctx context.Context) {
+	a := c.askForAccount(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	if c.monitor.record(observation{answer: a, at: time.Now()}) {
+		c.limiter.resume(time.Now())
+	}
+}
+
+func (c *ntfyClient) askForAccount(ctx context.Context) answer {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+"/v1/account", nil)
+	if err != nil {
+		return answer{}
+	}
+	response, err := c.do(request)
+	if err != nil {
+		return answer{}
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK { // the body lists the account's tokens
+		return answer{status: http.StatusOK}
+	}
+	return readAnswer(response)
+}
+
+func (c *ntfyClient) do(request *http.Request) (*http.Response, error) {
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	return c.http.Do(request)
 }
 
 func isDialError(err error) bool {

@@ -40,7 +40,9 @@ func TestFailedPushIsRetriedCountedAndGivenUp(t *testing.T) {
 		"cannot be reached":                  hang,
 		"not from an ntfy server (HTTP 200)": refuseWith(200),
 		"not from an ntfy server (HTTP 307)": refuseWith(307),
-		"check --push-token":                 refuseWith(401),
+		"check --push-token":                 denyWith(401),
+		"not from an ntfy server (HTTP 401)": refuseWith(401),
+		"not from an ntfy server (HTTP 403)": refuseWith(403),
 		"limit of the ntfy server":           refuseWith(429),
 		"HTTP 502":                           refuseWith(502),
 	} {

@@ -21,16 +21,19 @@ import (
 
 const pollInterval = time.Second
 
-// Role says whether a node sends pushes.
+// Role says whether a node sends pushes. See pushstate.Choose.
 type Role byte
 
 // The roles of a node.
 const (
-	Undecided Role = iota // the node has no majority; it keeps its waiting messages, because it may lead again
-	Idle
-	Chosen
-	Relieved
+	Undecided Role = iota // the node has no majority
+	Idle                  // another node pushes
+	Leader
+	StandIn  // the node pushes, because the leader cannot
+	Relieved // the node leads and keeps trying, while another node stands in
 )
+
+func (r Role) sends() bool { return r == Leader || r == StandIn || r == Relieved }
 
 // Config holds what a Pusher needs from its node.
 type Config struct {
@@ -38,13 +41,14 @@ type Config struct {
 	Token     string            // may be empty
 	Transport http.RoundTripper // nil means http.DefaultTransport
 
-	View        func(func(*fsm.State))
-	Feed        Feed
-	Archive     chathistory.Archive // may be nil
+	View    func(func(*fsm.State))
+	Feed    Feed
+	Archive chathistory.Archive // may be nil
+	Now     func() time.Time    // the wall clock with which this node stamps messages as leader
+	Logger  hclog.Logger
+
 	Role        func() Role
-	RefreshRole func()
-	Now         func() time.Time // the wall clock with which this node stamps messages as leader
-	Logger      hclog.Logger
+	RefreshRole func() // makes Role follow the other nodes' reports within a second or two; it must not block
 }
 
 // Pusher sends the pushes of a node. Its methods are safe for concurrent use.
@@ -68,58 +72,88 @@ func (p *Pusher) Counts() (sent, failed, dropped int64) {
 	return p.server.sent.Load(), p.server.failed.Load(), p.dropped.Load()
 }
 
-// Run sends pushes whenever the node is the leader, until ctx ends.
+// Report returns whether this node can push. It does not block.
+func (p *Pusher) Report() pushstate.Report { return p.server.monitor.report() }
+
+// Run checks the ntfy server, and sends pushes whenever that is the node's role, until ctx ends.
 func (p *Pusher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	running.Go(func() { p.server.monitor.run(ctx, p.server.check) })
 	changed := make(chan struct{}, 1)
-	stop := p.config.Feed.Watch(func() {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-	})
+	stop := p.config.Feed.Watch(func() { signal(changed) })
 	defer stop()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	results := make(chan attempt, maxInFlight)
-	pending := newSchedule(p.config.View)
-	var found *scanner
+	w := newWork(p.config)
 	for {
 		select {
 		case <-ticker.C:
-			found = p.poll(found, pending)
+			p.poll(w)
 		case <-changed:
-			if found != nil && found.hasNewCall() {
-				found = p.poll(found, pending)
+			if w.role.sends() && p.scanCalls(w) {
+				p.poll(w)
 			}
 		case result := <-results:
-			pending.finish(result)
+			w.pending.finish(result)
 		case <-ctx.Done():
 			return
 		}
-		for pending.hasNext(p.server.limiter.capacity(time.Now())) && p.config.Role() == Chosen {
-			next := pending.start()
+		for w.pending.hasNext(p.server.limiter.capacity(time.Now())) && w.role.sends() && p.config.Role().sends() {
+			next := w.pending.start()
 			running.Go(func() { results <- p.send(ctx, next) })
 		}
 	}
 }
 
-// poll schedules the pushes that are due, if the node is the leader. It returns the scanner for the next poll, which
-// is nil on a follower.
-func (p *Pusher) poll(found *scanner, pending *schedule) *scanner {
-	pending.clear()
-	switch p.config.Role() {
-	case Idle:
-		return nil
-	case Chosen, Relieved:
-		if found == nil {
-			found = newScanner(p.config.View, p.config.Feed, p.config.Now)
-		}
-		found.scan()
-		p.dropped.Add(pending.fill(found.mailboxes))
+// work is the state of the pusher's loop.
+type work struct {
+	role          Role // at the last poll
+	mailboxes     mailboxes
+	calls, others scanner
+	pending       *schedule
+}
+
+func newWork(c Config) *work {
+	w := &work{mailboxes: mailboxes{}, pending: newSchedule(c.View)}
+	w.calls = scanner{view: c.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes, forCalls: true}
+	w.others = scanner{view: c.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes}
+	return w
+}
+
+// scanCalls reports whether there are new calls.
+func (p *Pusher) scanCalls(w *work) bool {
+	found := w.calls.scan()
+	if found {
+		p.server.monitor.recordCall()
 	}
 	return found
+}
+
+// poll brings the mailboxes up to date, and schedules the pushes that are due. Every node collects calls, because a storm
+// can push one out of memory before the node takes over.
+func (p *Pusher) poll(w *work) {
+	role := p.config.Role()
+	if role == StandIn && w.role != StandIn {
+		p.config.Logger.Info("this node rings the phones, because the leader cannot")
+	}
+	w.role = role
+	p.scanCalls(w)
+	if p.server.monitor.isCallRecent() {
+		p.config.RefreshRole()
+	}
+	switch role {
+	case Leader, StandIn:
+		w.others.scan()
+		p.dropped.Add(w.pending.fill(w.mailboxes))
+	case Relieved: // The stand-in counts what nobody has pushed.
+		w.others.scan()
+		w.pending.fill(w.mailboxes)
+	case Idle:
+		w.others.leaveFeed()
+		w.pending.fill(w.mailboxes)
+	}
 }
 
 // send pushes the messages that are due for one user, and returns the attempt with its result.
@@ -178,6 +212,3 @@ func (p *Pusher) admitTest(who id.Identity, now time.Time) time.Duration {
 	p.tested[who] = now
 	return 0
 }
-
-// Report returns whether this node can push. It does not block.
-func (p *Pusher) Report() pushstate.Report { return pushstate.Report{State: pushstate.Working} }

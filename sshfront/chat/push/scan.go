@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/mention"
+	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/fsmtime"
 )
 
@@ -27,57 +28,56 @@ type Feed interface {
 	Watch(wake func()) (stop func())
 }
 
-// scanner sorts the messages that a leader applies into the mailboxes of their recipients.
+// scanner sorts either the calls or the other messages that a node applies into the mailboxes of their recipients.
 type scanner struct {
 	view      func(func(*fsm.State))
 	feed      Feed
 	wall      func() time.Time
-	cursor    uint64
-	last      id.Event // the event at the cursor
-	peeked    uint64   // the cursor of hasNewCall
-	mailboxes map[mailboxKey]*mailbox
+	mailboxes mailboxes
+	forCalls  bool
+
+	followsFeed bool // the cursor is valid
+	cursor      uint64
+	last        id.Event // the event at the cursor
 }
 
-// newScanner returns a scanner that has scanned the recent messages in memory.
-func newScanner(view func(func(*fsm.State)), feed Feed, wall func() time.Time) *scanner {
-	s := &scanner{view: view, feed: feed, wall: wall, mailboxes: map[mailboxKey]*mailbox{}}
-	s.scanHistory()
-	return s
-}
+// leaveFeed makes the next scan continue with the messages in memory. Call it if the scanner pauses for long.
+func (s *scanner) leaveFeed() { s.followsFeed = false }
 
-// hasNewCall reports whether a call has arrived that needs a scan. It reads only a flag of each event, because a scan
-// after every message would cost too much in a large room.
-func (s *scanner) hasNewCall() bool {
-	events, next, _ := s.feed.Next(max(s.peeked, s.cursor), eventsPerRead) // the next poll finds what this leaves out
-	s.peeked = next
-	return slices.ContainsFunc(events, func(e turn.Event) bool { return e.Kind == turn.Said && e.Call })
-}
-
-// scan handles the messages that were posted or edited since the last call.
-func (s *scanner) scan() {
+// scan handles the messages that were posted or edited since the last scan, and reports whether there were any recent
+// ones. The first scan handles the messages in memory.
+func (s *scanner) scan() (found bool) {
+	if !s.followsFeed {
+		return s.scanHistory()
+	}
 	for head := s.feed.Head(); s.cursor < head; {
 		events, next, skipped := s.feed.Next(s.cursor, eventsPerRead)
 		if skipped > 0 || len(events) == 0 {
-			s.scanHistory()
-			return
+			return s.scanHistory() || found
 		}
 		s.cursor = next
 		s.last = events[len(events)-1].ID
 		byPlace := map[string][]history.Message{}
 		for i := range events {
-			if e := &events[i]; e.Kind == turn.Said || e.Kind == turn.Amended {
+			if e := &events[i]; s.isWanted(e) {
 				byPlace[e.Place] = append(byPlace[e.Place], mention.MessageOf(s.view, e))
 			}
 		}
 		for place, messages := range byPlace {
-			s.distribute(place, messages)
+			found = s.distribute(place, messages) || found
 		}
 	}
+	return found
+}
+
+// isWanted reports whether an event may concern the scanner. An edit can add a mention, but no call.
+func (s *scanner) isWanted(e *turn.Event) bool {
+	return (e.Kind == turn.Said && e.Call == s.forCalls) || (e.Kind == turn.Amended && !s.forCalls)
 }
 
 // scanHistory handles the messages in memory that follow the last scanned event, and moves the cursor to the head of
 // the feed. The feed may then repeat a message, which a mailbox ignores.
-func (s *scanner) scanHistory() {
+func (s *scanner) scanHistory() (found bool) {
 	after := s.last
 	var places []string
 	s.view(func(st *fsm.State) {
@@ -85,25 +85,30 @@ func (s *scanner) scanHistory() {
 		s.cursor = s.feed.Head()
 		s.last = archival.End(st.Applied())
 	})
+	s.followsFeed = true
 	for _, place := range places {
 		messages := fsm.Query(s.view, func(st *fsm.State) []history.Message { return st.History().After(place, after) })
-		s.distribute(place, messages)
+		found = s.distribute(place, messages) || found
 	}
+	return found
 }
 
-// distribute adds the recent messages of a place to the mailboxes of the users to whom they are addressed.
-func (s *scanner) distribute(place string, messages []history.Message) {
+// distribute adds the recent messages of a place to the mailboxes of the users to whom they are addressed. It reports
+// whether there were recent messages.
+func (s *scanner) distribute(place string, messages []history.Message) bool {
 	now := time.Now()
 	clock := s.wall()
 	age := func(m *history.Message) time.Duration { return max(0, clock.Sub(fsmtime.ToTime(m.Wall))) }
 	var recent []*history.Message
+	var lanes []lane
 	for i := range messages {
-		if m := &messages[i]; age(m) <= maxAge {
+		if m := &messages[i]; m.Call == s.forCalls && age(m) <= maxAge {
 			recent = append(recent, m)
+			lanes = append(lanes, s.laneOf(m))
 		}
 	}
 	if len(recent) == 0 {
-		return
+		return false
 	}
 	for _, who := range s.subscribers(place) {
 		var rule mention.Rule
@@ -112,13 +117,24 @@ func (s *scanner) distribute(place string, messages []history.Message) {
 			rule = ruleOf(s.view, st, who)
 			read = readPosition(st, who, place)
 		})
-		for _, m := range recent {
+		for i, m := range recent {
 			if m.ID.After(read) && rule.Classify(place, m) == mention.ForUser {
-				s.mailboxOf(mailboxKey{who, m.Call}).add(place, newEntry(m, age(m), now))
+				s.mailboxes.of(mailboxKey{who, lanes[i]}).add(place, newEntry(m, age(m), now))
 			}
 		}
 		runtime.Gosched() // Sessions must not wait for the scan of a large room.
 	}
+	return true
+}
+
+func (s *scanner) laneOf(m *history.Message) lane {
+	switch {
+	case !m.Call:
+		return mentions
+	case m.To == "" && fsm.Query(s.view, func(st *fsm.State) bool { return record.CountsAsBot(st, m.From) }):
+		return botCalls
+	}
+	return personalCalls
 }
 
 // subscribers returns the users in a place who get pushes.
@@ -138,11 +154,4 @@ func (s *scanner) subscribers(place string) (all []id.Identity) {
 		})
 	}
 	return all
-}
-
-func (s *scanner) mailboxOf(key mailboxKey) *mailbox {
-	if s.mailboxes[key] == nil {
-		s.mailboxes[key] = newMailbox(key)
-	}
-	return s.mailboxes[key]
 }

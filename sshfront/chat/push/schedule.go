@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,40 +30,33 @@ func newSchedule(view func(func(*fsm.State))) *schedule {
 	return &schedule{view: view, inFlight: map[*mailbox]bool{}}
 }
 
-func (s *schedule) clear() { s.due = nil }
-
-// fill prunes the mailboxes, schedules those that need a push, and returns how many messages have expired. Calls come
-// first, and among equals the users who were served longest ago.
-func (s *schedule) fill(all map[mailboxKey]*mailbox) (expired int64) {
+// fill prunes the mailboxes, schedules those that need a push, and returns how many messages have expired. It keeps the
+// order of the lanes, and within a lane it begins with the users who were served longest ago.
+func (s *schedule) fill(all mailboxes) (expired int64) {
 	now := time.Now()
-	var calls, others []*mailbox
+	s.due = nil
 	for key, box := range all {
 		if s.inFlight[box] {
 			continue
 		}
 		s.view(func(st *fsm.State) {
 			expired += box.prune(st, now)
-			switch due := box.isDue(st, now); {
-			case due && box.forCalls:
-				calls = append(calls, box)
-			case due:
-				others = append(others, box)
+			switch {
+			case box.isDue(st, now):
+				s.due = append(s.due, box)
 			case box.isUnused(now):
 				delete(all, key)
 			}
 		})
 	}
-	byLastAttempt := func(a, b *mailbox) int { return a.attempted.Compare(b.attempted) }
-	slices.SortFunc(calls, byLastAttempt)
-	slices.SortFunc(others, byLastAttempt)
-	s.due = slices.Concat(calls, others)
+	slices.SortFunc(s.due, func(a, b *mailbox) int { return cmp.Or(cmp.Compare(a.lane, b.lane), a.attempted.Compare(b.attempted)) })
 	return expired
 }
 
 // hasNext reports whether an attempt can start, if the limiter allows the given number of requests in flight. Only
 // calls run beside other attempts.
 func (s *schedule) hasNext(capacity int) bool {
-	return len(s.due) > 0 && len(s.inFlight) < capacity && (s.due[0].forCalls || len(s.inFlight) == 0)
+	return len(s.due) > 0 && len(s.inFlight) < capacity && (s.due[0].isForCalls() || len(s.inFlight) == 0)
 }
 
 // start returns the next attempt. The caller must pass its result to finish.
@@ -82,7 +76,7 @@ func (s *schedule) finish(a attempt) {
 		return
 	}
 	a.box.attempted = a.at
-	a.box.mayRetry = a.box.forCalls && a.answer.turnedAway
+	a.box.mayRetry = a.box.isForCalls() && a.answer.turnedAway
 	if a.answer.accepted {
 		a.box.recordPush(a.covered)
 		s.view(a.box.startInterval)

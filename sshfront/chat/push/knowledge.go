@@ -1,0 +1,125 @@
+package push
+
+import (
+	"net/http"
+	"time"
+
+	"moniker/sshfront/chat/pushstate"
+)
+
+const (
+	missesUntilFailing = 2
+
+	checkInterval        = time.Minute
+	urgentCheckInterval  = 5 * time.Second
+	refusedCheckInterval = 5 * time.Minute // ntfy locks out an address that has many failed logins
+)
+
+// observation is the result of a push or of a check. A check shows only that ntfy answers and knows the token.
+type observation struct {
+	answer
+	at       time.Time
+	topic    string // empty for a check
+	hasToken bool
+}
+
+// knowledge is what a node has learned about the ntfy server. Its methods are pure functions.
+type knowledge struct {
+	misses     int    // the requests in a row that have not got through
+	miss       answer // the last of them
+	pushMissed bool   // the last push has not got through, and no check has missed since
+
+	refusal      answer // of a push, for a reason that a check cannot find
+	refusedUntil time.Time
+	needsToken   bool // the refusal lasts, because the node has no token
+	limitedUntil time.Time
+
+	accepted    time.Time // the last push that ntfy has accepted
+	deniedTopic string    // the topic that has got 403 since then
+}
+
+// isMiss reports whether a request has not got through to a working ntfy server that knows the token.
+func (a answer) isMiss() bool {
+	switch a.status {
+	case 0, http.StatusUnauthorized, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return false
+}
+
+// after returns the knowledge that follows from one more observation.
+func (k knowledge) after(o observation) knowledge {
+	if o.topic == "" {
+		return k.afterCheck(o)
+	}
+	switch {
+	case o.accepted:
+		return knowledge{accepted: o.at}
+	case o.status == http.StatusTooManyRequests:
+		k.limitedUntil = o.at.Add(refillTime)
+	case o.isMiss() && (k.misses > 0 || !k.pushMissed):
+		k.misses++
+		k.miss = o.answer
+		k.pushMissed = true
+	case o.status == http.StatusForbidden && k.mayBeReserved(o):
+		k.deniedTopic = o.topic
+	default: // also a second miss with a good check between the two, because only pushes fail then
+		k.refusal = o.answer
+		k.refusedUntil = o.at.Add(maxAge)
+		k.needsToken = o.isDenialByNtfy() && !o.hasToken
+	}
+	return k
+}
+
+// afterCheck takes any other answer than a miss as a sign of life, because a proxy may refuse checks and pass on pushes.
+func (k knowledge) afterCheck(o observation) knowledge {
+	switch {
+	case o.isMiss():
+		k.misses++
+		k.miss = o.answer
+		k.pushMissed = false
+	case o.status == http.StatusTooManyRequests && k.isLoginRefused(): // a lockout hides that the token is still wrong
+	default:
+		k.misses = 0
+	}
+	return k
+}
+
+// mayBeReserved reports whether a denied topic is the only one among accepted pushes. Its user may have reserved it.
+func (k knowledge) mayBeReserved(o observation) bool {
+	return o.at.Sub(k.accepted) < maxAge && (k.deniedTopic == "" || k.deniedTopic == o.topic)
+}
+
+func (k knowledge) isCutOff() bool { return k.misses >= missesUntilFailing }
+
+func (k knowledge) isLoginRefused() bool {
+	return k.isCutOff() && k.miss.status == http.StatusUnauthorized
+}
+
+// report returns whether the node can push.
+func (k knowledge) report(now time.Time) pushstate.Report {
+	switch {
+	case k.isCutOff():
+		return pushstate.Report{State: pushstate.Failing, Cause: k.miss.explain().Error()}
+	case k.needsToken, now.Before(k.refusedUntil):
+		return pushstate.Report{State: pushstate.Failing, Cause: k.refusal.explain().Error()}
+	case now.Before(k.limitedUntil):
+		return pushstate.Report{State: pushstate.Limited, Cause: answer{status: http.StatusTooManyRequests}.explain().Error()}
+	}
+	return pushstate.Report{State: pushstate.Working}
+}
+
+// checkInterval returns the time from the start of one check to the start of the next.
+func (k knowledge) checkInterval(isCallRecent bool) time.Duration {
+	switch {
+	case k.isLoginRefused():
+		return refusedCheckInterval
+	case k.isCutOff():
+		return urgentCheckInterval
+	case k.misses > 0:
+		return 0
+	case isCallRecent:
+		return urgentCheckInterval
+	}
+	return checkInterval
+}
