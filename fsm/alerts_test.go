@@ -22,8 +22,30 @@ func (u testUser) wantCall(want Code, here bool) {
 	}
 }
 
-func TestCallsOfPeopleAndBotsHaveSeparateIntervals(t *testing.T) {
-	st := newUpgradedHarness(t)
+func TestClosedServerHasNoIntervalBetweenCallsFromLevel8(t *testing.T) {
+	st := newHarnessAtLevel(t, 8)
+	u := st.addUsersToChessRoom("hana", "ivo", "tea")
+	moderator, member, bot := u[0], u[1], u[2]
+	st.enableAllowlistFor(u...)
+	bot.mustApply(SetBot{Bot: true})
+	for _, caller := range []testUser{bot, bot, member, member, moderator} {
+		caller.wantCall(OK, true)
+	}
+	member.mustApply(Post{Room: chess, Text: "@here", Form: Here})
+	if code := st.s.MayAlert(chess, member.who).Code; code != TooSoon {
+		t.Errorf("a second @here: %v", code)
+	}
+
+	st.mustApply(member.s.Incarnation, SetSetting{Name: setting.Allowlist})
+	moderator.wantCall(TooSoon, false)
+	st.advanceTime(61 * id.Second)
+	moderator.wantCall(OK, true)
+	moderator.mustApply(SetBot{Bot: true})
+	moderator.wantCall(TooSoon, false)
+}
+
+func TestCallsOfPeopleAndBotsHaveSeparateIntervalsAtLevel7(t *testing.T) {
+	st := newHarnessAtLevel(t, 7)
 	u := st.addUsersToChessRoom("hana", "ivo", "tea")
 	hana, ivo, bot := u[0], u[1], u[2]
 	st.enableAllowlistFor(u...)
