@@ -71,7 +71,8 @@
 //
 // The line is read later:
 //
-//	chat/push          sends unread mentions to a phone
+//	chat/push          sends calls and unread mentions to a phone
+//	chat/pushstate     says whether a node can ring phones, and which node does
 //	chat/pushtopic     creates the phone's address, and decides who has push
 //	chat/chathistory   reads messages from memory and the archive
 //	chat/search        finds old messages

@@ -111,7 +111,8 @@ func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 		pipeLines(t, n, "alice", "/notify test", "Push is not set up")
 		getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 0\n")
 	}
-	if want := "POST / Bearer " + madeUpPushToken + " " + topic + "\n"; requests.String() != want {
-		t.Errorf("the requests are:\n%swant only:\n%s", &requests, want)
+	check, push := "GET /v1/account Bearer "+madeUpPushToken+" \n", "POST / Bearer "+madeUpPushToken+" "+topic+"\n"
+	if all := requests.String(); !strings.Contains(all, check) || strings.ReplaceAll(all, check, "") != push {
+		t.Errorf("the requests are:\n%swant only checks and one push:\n%s%s", all, check, push)
 	}
 }
