@@ -107,6 +107,8 @@ type response struct {
 	Ignored []string  `json:"ignored,omitempty"` // fields of the request that had no effect
 	Nick    string    `json:"nick,omitempty"`    // new nickname, in a "named" event
 
+	NotCalled bool `json:"not_called,omitempty"` // the text was posted, but the call that it asks for was not made
+
 	listing
 }
 

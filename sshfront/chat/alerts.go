@@ -37,6 +37,13 @@ func AddressesWholeRoom(word string) bool {
 // incidentalSign matches text in which an @ addresses nobody: root@all, Redis's +@all, \@all, @all/package and quotations.
 var incidentalSign = regexp.MustCompile(`(?:^|[\s"'=(])(?:[\w.-]*\w|[+\\-])@[[:alpha:]]|@\w+/\w|(?m:^ *> .*)`)
 
+// withoutSigns replaces each @ by a sign of the same size that addresses nobody.
+var withoutSigns = strings.NewReplacer("@", "#", "＠", "＃")
+
+func withoutIncidentalSigns(text string) string {
+	return incidentalSign.ReplaceAllStringFunc(text, withoutSigns.Replace)
+}
+
 // Each of these matches the part of a text in which the @ of a call word can stand.
 var (
 	wholeText = regexp.MustCompile(`(?s).*`)
@@ -129,10 +136,26 @@ func (a Actor) findSignedWord(text string, verbatim bool, words ...string) strin
 
 // isCallIntended reports whether a text addresses the room with a call word whose @ is in the given part.
 func (a Actor) isCallIntended(text string, verbatim bool, part *regexp.Regexp) bool {
-	withoutSigns := strings.NewReplacer("@", "#", "＠", "#")
-	text = incidentalSign.ReplaceAllStringFunc(text, withoutSigns.Replace)
+	text = withoutIncidentalSigns(text)
 	size := len(part.FindString(text))
 	return a.findSignedWord(text[:size]+withoutSigns.Replace(text[size:]), verbatim, a.usableCallWords()...) != ""
+}
+
+// FindCallWords returns the sorted offsets of the words in a text with markup that readers take for a call. Each offset
+// follows the word's @.
+func FindCallWords(text string) (offsets []int) {
+	if !strings.ContainsAny(text, "@＠") {
+		return nil
+	}
+	text = withoutIncidentalSigns(text)
+	for _, word := range callWords {
+		search := match.MentionSearch{Nick: word, NeedsSign: true}
+		for from := range search.All(text, false, nil) {
+			offsets = append(offsets, from)
+		}
+	}
+	slices.Sort(offsets)
+	return offsets
 }
 
 // CheckCallWord reports whether a word in a text with markup asks for a call. If the word stands too late for that,
@@ -168,6 +191,15 @@ func (a Actor) alertNoteFunc(asked alert, sent Message) func() string {
 		}
 		return a.explainRefusedCall()
 	}
+}
+
+// notCalledFunc returns a Change.NotCalled function for a message to the actor's room.
+func (a Actor) notCalledFunc(asked alert, sent Message) func() bool {
+	if asked.form&fsm.Call == 0 {
+		return func() bool { return asked.isLate }
+	}
+	before := a.RoomProperties()
+	return func() bool { return !a.HasCalled(sent.Text, before) }
 }
 
 // explainIdleWord says that a call word has not asked for a call. It returns "" if the message has no such word.

@@ -104,6 +104,7 @@ type Event struct {
 	Error      string     `json:"error"`
 	WaitMS     int64      `json:"wait_ms"`
 	Ignored    []string   `json:"ignored"`
+	NotCalled  bool       `json:"not_called"` // the text was posted, but the call that it asks for was not made
 	Messages   []Event    `json:"messages"`
 	Places     []Place    `json:"places"` // also set in "skipped" events
 	Positions  []Position `json:"positions"`

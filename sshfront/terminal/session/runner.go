@@ -347,7 +347,7 @@ func (r *lineRunner) showSuccessNote(p proposal) {
 	}
 	r.timeline.CatchUp() // The command's events must appear above the response.
 	if p.HasLateCallWord {
-		r.screen.ShowHint(text) // A job often discards its standard output.
+		r.screen.ShowRefusal(text) // A job often reads only the exit status.
 	} else {
 		r.screen.ShowResponse(text)
 	}
