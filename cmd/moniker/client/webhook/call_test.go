@@ -11,34 +11,39 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
+// postAndRecord posts a body to the secret path with a prefix, and returns the messages that the cluster gets.
+func (f *fixture) postAndRecord(prefix, body string) (sent []content) {
+	f.setRequestHook(func(_ context.Context, r client.Request) error {
+		sent = append(sent, content{text: r.Text, calls: r.Call})
+		return nil
+	})
+	f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, prefix+secretPath, strings.NewReader(body)))
+	return sent
+}
+
 func TestOnlyWordsForWholeChannelCall(t *testing.T) {
 	for _, c := range []struct {
 		prefix, body string
 		want         content
 	}{
-		{"", `{"text":"<!channel>down"}`, content{text: "@here down", calls: true}},
-		{"", `{"attachments":[{"pretext":"<!everyone|everyone>","title":"down"}]}`, content{text: "@here\ndown", calls: true}},
-		{"", `{"blocks":[{"type":"broadcast","range":"channel"}]}`, content{text: "@here", calls: true}},
+		{"", `{"text":"<!channel>down"}`, content{text: "@all down", calls: true}},
+		{"", `{"attachments":[{"pretext":"<!everyone|everyone>","title":"down"}]}`, content{text: "@all\ndown", calls: true}},
+		{"", `{"blocks":[{"type":"broadcast","range":"channel"}]}`, content{text: "@all", calls: true}},
 		{"", `{"blocks":[{"type":"broadcast","range":"here"}]}`, content{text: "@here"}},
-		{"", `{"text":"<!channel> down","blocks":[{"type":"section","text":"down"}]}`, content{text: "down\n@here", calls: true}},
+		{"", `{"text":"<!channel> down","blocks":[{"type":"section","text":"down"}]}`, content{text: "@all down", calls: true}},
 		{"", `{"text":"<!here>\u0002 down"}`, content{text: "@here down"}},
-		{"", `{"text":"@all down"}`, content{text: "@all down"}},
-		{"", `{"text":"@all down","link_names":1}`, content{text: "@all down\n@here", calls: true}},
+		{"", `{"text":"@all down"}`, content{text: "@ all down"}},
+		{"", `{"text":"@all down","link_names":1}`, content{text: "@all down", calls: true}},
+		{"", `{"text":"_@everyone_ down","parse":"full"}`, content{text: "@all _@everyone_ down", calls: true}},
 		{"", `{"text":"<!here> @Channel","link_names":1}`, content{text: "@here @Channel", calls: true}},
-		{"/hooks", `{"text":"@channel down"}`, content{text: "@channel down\n@here", calls: true}},
-		{"/hooks", `{"text":"<!all> down"}`, content{text: "@here down", calls: true}},
+		{"/hooks", `{"text":"@channel down"}`, content{text: "@channel down", calls: true}},
+		{"/hooks", `{"text":"<!all> down"}`, content{text: "@all down", calls: true}},
 		{"/hooks", `{"text":"&lt;!all> down"}`, content{text: "<!all> down"}},
 		{"/hooks", `{"text":"@here down"}`, content{text: "@ here down\n@here"}},
 		{"/hooks", "{\"text\":\"`@all` @allan @all/x\"}", content{text: "`@all` @allan @all/x"}},
 	} {
 		runWithFixture(t, func(f *fixture) {
-			var got content
-			f.setRequestHook(func(_ context.Context, r client.Request) error {
-				got = content{text: r.Text, calls: r.Call}
-				return nil
-			})
-			f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, c.prefix+secretPath, strings.NewReader(c.body)))
-			if got != c.want {
+			if got := f.postAndRecord(c.prefix, c.body); !slices.Equal(got, []content{c.want}) {
 				f.Errorf("%s %s: got %#v, want %#v", c.prefix, c.body, got, c.want)
 			}
 		})
@@ -64,49 +69,74 @@ func TestCallBeginsWithPostThatCalls(t *testing.T) {
 	}
 }
 
-func TestPlainWordCallsOnlyAtStartOfSendersText(t *testing.T) {
-	const calls, late, neither = "calls", "late", "neither"
-	for body, want := range map[string]string{
-		`{"text":"@channel db down"}`:                                                           calls,
-		`{"text":":fire: *@everyone* down"}`:                                                    calls,
-		`{"attachments":[{"color":"danger","title":"db2","text":"@channel down"}]}`:             calls,
-		`{"text":"db2","attachments":[{"fields":[{"title":"who","value":"@all down"}]}]}`:       calls,
-		`{"text":"Replace @Channel <!channel>"}`:                                                calls,
-		`{"text":"one\ntwo\nthree\nfour\nfive <!everyone>"}`:                                    calls,
-		`{"text":"@all one\ntwo\n@all three\nfour\n@all five"}`:                                 calls,
-		`{"text":"a1b2c3d Replace @Channel with an Emitter"}`:                                   late,
-		`{"text":"数据库\n@all"}`:                                                                  late,
-		`{"text":"@allan @all"}`:                                                                late,
-		`{"text":"@all/pkg is new, @channel"}`:                                                  late,
-		`{"text":":siren::siren:@channel down"}`:                                                calls,
-		`{"text":":information_source: @channel down"}`:                                         calls,
-		`{"blocks":[{"type":"section","text":{"type":"mrkdwn","text":"@channel down"}}]}`:       calls,
-		`{"text":"\u0060@Channel\u0060 is gone, replace @Channel"}`:                             late,
-		`{"blocks":[{"type":"context","elements":[{"type":"mrkdwn","text":"@channel down"}]}]}`: calls,
-		`{"attachments":[{"text":"db2","footer":"@channel down"}]}`:                             calls,
-		`{"text":":one: -> @channel down"}`:                                                     calls,
-		`{"text":"&gt; @channel was a quote"}`:                                                  late,
-		`{"text":"Replace @Channel now","callback_id":"@all"}`:                                  late,
-		`{"text":"down","callback_id":"@all"}`:                                                  neither,
+func TestPlainWordCallsWhereverItStands(t *testing.T) {
+	for body, calls := range map[string]bool{
+		`{"text":"[P1] @channel the site is down"}`:                                             true,
+		`{"text":"PROBLEM: db2 is down @all"}`:                                                  true,
+		`{"text":"数据库\n@all"}`:                                                                  true,
+		`{"text":":siren::siren:@channel down"}`:                                                true,
+		`{"text":"&gt; down @channel"}`:                                                         true,
+		`{"text":"@all/pkg is new, @channel"}`:                                                  true,
+		`{"attachments":[{"color":"danger","title":"db2","text":"firing: down @channel"}]}`:     true,
+		`{"text":"db2","attachments":[{"fields":[{"title":"who","value":"cc @all"}]}]}`:         true,
+		`{"attachments":[{"text":"db2","footer":"@channel down"}]}`:                             true,
+		`{"blocks":[{"type":"context","elements":[{"type":"mrkdwn","text":"down @channel"}]}]}`: true,
+		`{"text":"\u0060@Channel\u0060 is gone"}`:                                               false,
+		`{"text":"ssh root@all"}`:                                                               false,
+		`{"text":"down","callback_id":"@all"}`:                                                  false,
 	} {
 		runWithFixture(t, func(f *fixture) {
-			callCount := 0
-			f.setRequestHook(func(_ context.Context, r client.Request) error {
-				if r.Call {
-					callCount++
-				}
-				if want != calls && strings.Contains(r.Text, "@here") {
-					f.Errorf("%s alerts the room with %q", body, r.Text)
-				}
-				return nil
-			})
-			answer := httptest.NewRecorder()
-			f.handler.ServeHTTP(answer, httptest.NewRequest(http.MethodPost, mattermostPrefix+secretPath, strings.NewReader(body)))
-			warning := answer.Header().Get("Moniker-Warning")
-			if answer.Body.String() != "ok" || callCount != map[string]int{calls: 1}[want] || (warning == lateWordWarning) != (want == late) {
-				f.Errorf("%s: want %s, got %d calls, the body %q and the warning %q", body, want, callCount, answer.Body, warning)
+			sent := f.postAndRecord(mattermostPrefix, body)
+			if len(sent) == 0 || sent[0].calls != calls || hasCallWord(sent[0].text) != calls {
+				f.Errorf("%s: got %#v, want a call: %t", body, sent, calls)
 			}
-			f.wantLogged(map[string]int{late: 1}[want], "#ops: "+lateWordWarning)
 		})
 	}
+}
+
+func TestOnlyTheMessageThatCallsShowsCallWord(t *testing.T) {
+	for text, want := range map[string][]content{
+		`<!channel> a\nb\nc <!channel>\nd`:  {{text: "@all a\nb", calls: true}, {text: "c @ all\nd"}},
+		`a\nb\nc <!everyone>`:               {{text: "@all a\nb", calls: true}, {text: "c @ all"}},
+		`<!here> a, @Channel`:               {{text: "@here a, @ Channel"}},
+		`＠ａｌｌ @room <@everyone> @所有人`:       {{text: "＠ ａｌｌ @ room @ everyone @ 所有人"}},
+		`＠ａ@all.org ssh root@all @all`:      {{text: "＠ａ@all.org ssh root@all @ all"}},
+		`ACL SETUSER x +@all; npm i @all/x`: {{text: "ACL SETUSER x +@all; npm i @all/x"}},
+	} {
+		runWithFixture(t, func(f *fixture) {
+			if got := f.postAndRecord("", `{"text":"`+text+`"}`); !slices.Equal(got, want) {
+				f.Errorf("%s: got %#v, want %#v", text, got, want)
+			}
+		})
+	}
+}
+
+func TestTruncatedPostStillCalls(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		sent := f.postAndRecord("", `{"text":"`+strings.Repeat(`a\n`, 100)+`<!channel>"}`)
+		if len(sent) != maxMessagesPerPost || sent[0] != (content{text: "@all a\na", calls: true}) {
+			f.Errorf("got %#v", sent)
+		}
+	})
+}
+
+func TestRetryOfSplitCallIsPostedOnce(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		const text = "a\nb\nc <!channel>"
+		end := f.startOutage()
+		f.post(text, http.StatusServiceUnavailable)
+		end()
+		f.post(text, http.StatusOK)
+		f.wantSent("#ops @all a\nb", "#ops c @ all")
+	})
+}
+
+func TestWordThatCallsNobodyIsLogged(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.post("<!channel> down, @channel", http.StatusOK)
+		f.post("ssh root@all", http.StatusOK)
+		f.wantLogged(0, idleWordWarning)
+		f.post("@channel down", http.StatusOK)
+		f.wantLogged(1, "#ops: "+idleWordWarning)
+	})
 }

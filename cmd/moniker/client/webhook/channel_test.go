@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -36,6 +37,11 @@ func (f *fixture) postToChannel(channel string, status int, reason string) {
 	}
 }
 
+func choose(c *roomChooser, channel string) (chosen string, err error) {
+	err = c.route(channel, func(room string) { chosen = room })
+	return chosen, err
+}
+
 func TestUnknownChannelIsRefusedWhileAnotherRoomMayBePrivate(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		f.setVisibleRooms(client.Place{Room: "#ops", Private: true}, client.Place{Room: "#builds"}, client.Place{Room: "#pay", Private: true})
@@ -46,7 +52,7 @@ func TestUnknownChannelIsRefusedWhileAnotherRoomMayBePrivate(t *testing.T) {
 			f.postToChannel(channel, http.StatusBadRequest, "is none of the rooms #ops, #builds, and #builds is private.")
 		}
 		f.setVisibleRooms(client.Place{Room: "#ops"})
-		f.postToChannel(`"#bilds"`, http.StatusBadRequest, "#builds is private or deleted")
+		f.postToChannel(`"#bilds"`, http.StatusBadRequest, "#builds is private or missing")
 		f.wantLogged(4, "#builds is private")
 
 		f.postToChannel(`"#builds"`, http.StatusOK, "ok")
@@ -80,27 +86,67 @@ func TestStopAsksSenderOfUndecidedPostToRetry(t *testing.T) {
 	})
 }
 
-func TestOutageRefusesOnlyUnknownChannels(t *testing.T) {
+func TestUnknownChannelIsQueuedInOrderDuringOutage(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
-		end, began := f.startOutage(), time.Now()
+		end := f.startOutage()
 		var senders sync.WaitGroup
-		for range 10 {
-			senders.Go(func() { f.postToChannel(`"#general"`, http.StatusBadRequest, "has not answered") })
+		var want []string
+		for i := range 10 {
+			want = append(want, fmt.Sprint(i))
+			senders.Go(func() {
+				w := f.send(f.Context(), fmt.Sprintf(`{"text":"%d","channel":"#general"}`, i))
+				if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "The post waits") {
+					f.Errorf("got %d %q", w.Code, w.Body)
+				}
+			})
+			synctest.Wait()
 		}
 		senders.Wait()
-		if took := time.Since(began); took != queryTimeout {
-			f.Errorf("the refusals took %v", took)
-		}
-		f.postToChannel(`"#builds"`, http.StatusServiceUnavailable, "The post waits")
-		f.postToChannel(`""`, http.StatusServiceUnavailable, "The post waits")
 		end()
-		f.postToChannel(`"#general"`, http.StatusOK, "ok")
+		if got := strings.Fields(f.transcript()); !slices.Equal(got, want) {
+			f.Errorf("the room has %q", got)
+		}
+	})
+}
+
+func TestOnlyTheStartOfOutageDelaysUnknownChannel(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.startOutage()
+		for _, want := range []time.Duration{queryTimeout, 0} {
+			began := time.Now()
+			room, err := choose(f.handler.chooser, "#general")
+			if took := time.Since(began); room != "#ops" || took != want {
+				f.Errorf("got %q, %v after %v, want #ops after %v", room, err, took, want)
+			}
+		}
+	})
+}
+
+func TestOutageUsesRecentAnswerAboutRooms(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		for _, isPrivate := range []bool{true, false} {
+			f.setVisibleRooms(client.Place{Room: "#ops"}, client.Place{Room: "#builds", Private: isPrivate})
+			synctest.Sleep(queryInterval)
+			end := f.startOutage()
+			if room, err := choose(f.handler.chooser, "#bilds"); (err != nil) != isPrivate {
+				f.Errorf("#builds is private: %t, got %q, %v", isPrivate, room, err)
+			}
+			end()
+		}
+	})
+}
+
+func TestSenderRetriesUnknownChannelBeforeFirstAnswer(t *testing.T) {
+	runWithFixture(t, func(f *fixture) {
+		f.handler.chooser = newRoomChooser(f, []string{"#ops", "#builds"}) // which has asked nothing
+		f.postToChannel(`"#general"`, http.StatusServiceUnavailable, "has not said yet whether a room is private")
+		f.wantSent()
 	})
 }
 
 func TestWebhookWithOneRoomTakesAnyChannelWithoutQuery(t *testing.T) {
 	for _, rooms := range [][]string{{"#ops"}, {"#ops", "#ops"}} {
-		if room, err := newRoomChooser(nil, rooms).choose("#general"); room != "#ops" {
+		if room, err := choose(newRoomChooser(nil, rooms), "#general"); room != "#ops" {
 			t.Errorf("%q: got %q, %v", rooms, room, err)
 		}
 	}
@@ -113,7 +159,7 @@ func TestStormWithUnknownChannelSharesQueries(t *testing.T) {
 		var senders sync.WaitGroup
 		for i := range 100 {
 			senders.Go(func() {
-				if room, err := f.handler.chooser.choose(fmt.Sprint("#team", i)); room != "#ops" {
+				if room, err := choose(f.handler.chooser, fmt.Sprint("#team", i)); room != "#ops" {
 					f.Errorf("got %q, %v", room, err)
 				}
 			})

@@ -11,10 +11,12 @@
 //   - A post that the queue or the cluster refuses is logged, and the room is notified of the number of refused
 //     posts.
 //   - A post with an unknown channel goes to the first room only if the node confirms that all other rooms are open.
-//     It takes its place in the queue after that answer.
-//   - Only <!here> alerts a room, and only <!channel> and <!everyone> call it. With link_names or on Mattermost's path,
-//     their @ forms and @all do too. An @ form calls only if no letter or digit stands before it in its JSON string.
-//     Otherwise the log and the response's header Moniker-Warning say that it has not called.
+//     It takes its place in the queue after that answer. During an outage the last answer counts, which the webhook
+//     renews every minute.
+//   - Only <!here> alerts a room, and only <!channel>, <!everyone> and <!all> call it. With link_names or on Mattermost's
+//     path, their @ forms do too, wherever they stand outside code.
+//   - A message has a word that readers take for a call exactly if it asks for one. In any other message, a space follows
+//     the word's @.
 //
 // # Input
 //
@@ -53,6 +55,6 @@
 //	colour.go      converts colours to names
 //	slack.go       converts Slack's JSON to text
 //	supplement.go  collects what follows the main text
-//	alerts.go      decides whether a post alerts or calls the room
+//	alerts.go      decides whether a post alerts or calls the room, and shows its call
 //	split.go       splits a long text into several messages
 package webhook

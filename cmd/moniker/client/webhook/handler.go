@@ -97,11 +97,11 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-// runWorkers runs the room workers until ctx is done and they have drained their queues.
+// runWorkers runs the chooser and the room workers until ctx is done and the workers have drained their queues.
 func (h *Handler) runWorkers(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	context.AfterFunc(ctx, h.chooser.stop)
+	running.Go(func() { h.chooser.run(ctx) })
 	for _, s := range h.workers {
 		workerCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 		running.Go(func() { s.run(workerCtx) })
@@ -141,36 +141,29 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is not a Slack message: %v.", err))
 		return
 	}
-	room, err := h.chooser.choose(channel)
-	if errors.Is(err, errStopped) { // senders retry this status
-		status, reason := statusForError(errStopped)
+	var queued queuedPost
+	switch err := h.chooser.route(channel, func(room string) { queued = h.workers[room].enqueue(posted) }); {
+	case err == nil:
+		h.awaitAndRespond(w, r, queued)
+	case errors.Is(err, errStopped), errors.Is(err, errNoAnswer): // senders retry this status
+		status, reason := statusForError(err)
 		h.refuse(w, r, status, reason)
-		return
-	}
-	if err != nil {
+	default:
 		if err != errUserChannel { // the post may have been an alert for the first room
 			h.workers[h.chooser.rooms[0]].queue.countRefusal()
 		}
 		h.refuse(w, r, http.StatusBadRequest, fmt.Sprintf("Not sent, because %v.", err))
-		return
 	}
-	h.enqueueAndRespond(w, r, h.workers[room], posted)
 }
 
-// enqueueAndRespond queues a post, waits for its result, and writes the HTTP response.
-func (h *Handler) enqueueAndRespond(w http.ResponseWriter, r *http.Request, s *roomWorker, c content) {
-	c.text = s.limits.Load().truncate(c.text)
-	p, isRetry, err := s.queue.add(c)
-	if err != nil {
-		status, reason := statusForError(err)
-		h.refuse(w, r, status, s.room+": "+reason)
+// awaitAndRespond waits for the result of a post, and writes the HTTP response.
+func (h *Handler) awaitAndRespond(w http.ResponseWriter, r *http.Request, q queuedPost) {
+	if q.err != nil {
+		status, reason := statusForError(q.err)
+		h.refuse(w, r, status, q.worker.room+": "+reason)
 		return
 	}
-	if c.hasLateCallWord {
-		h.log.Printf("%s: %s", s.room, lateWordWarning)
-		w.Header().Set("Moniker-Warning", lateWordWarning) // the body of a 200 must stay "ok"
-	}
-	if err := s.await(r.Context(), p, isRetry); err != nil { // not logged here, because the worker logs failures of queued posts
+	if err := q.worker.await(r.Context(), q.post, q.isRetry); err != nil { // not logged here, because the worker logs failures of queued posts
 		status, reason := statusForError(err)
 		writeError(w, status, reason)
 		return

@@ -49,6 +49,7 @@ func runWithFixture(t *testing.T, test func(*fixture)) {
 			running.Wait()
 		}
 		defer f.stop()
+		synctest.Wait() // for the first query
 		test(f)
 	})
 }

@@ -88,7 +88,7 @@ func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
 
 // add queues a post, or returns errFull or errStopped. For a retry, it returns the existing post.
 func (q *queue) add(c content) (_ *post, isRetry bool, _ error) {
-	defer q.wake()
+	defer raise(q.added)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
@@ -132,9 +132,10 @@ func (q *queue) expectRetry(p *post) {
 	p.expectsRetry = true
 }
 
-func (q *queue) wake() {
+// raise wakes the goroutine that waits for a signal, which is a channel with room for one value.
+func raise(signal chan<- struct{}) {
 	select {
-	case q.added <- struct{}{}:
+	case signal <- struct{}{}:
 	default:
 	}
 }
@@ -229,7 +230,7 @@ func (q *queue) countRefusal() {
 
 // addRefusalNotice queues a notice for the room if any refused posts have not been reported yet.
 func (q *queue) addRefusalNotice() {
-	defer q.wake()
+	defer raise(q.added)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.addRefusalNoticeLocked()

@@ -21,7 +21,7 @@ const (
 	maxDepth     = 8                   // deeper blocks follow the main text; Slack uses four levels
 	hereMarker   = "\x00"              // placeholder for an intentional @here; sanitized text never contains this byte
 	mentionDelim = "\x01"              // surrounds each mention until separateMentions removes it
-	callMarker   = hereMarker + "\x02" // placeholder for an @here that also asks for a call
+	callMarker   = hereMarker + "\x02" // placeholder for a call
 
 	invalidBytesNote = "\n[Some letters may be wrong. The sender should use UTF-8.]"
 )
@@ -31,7 +31,7 @@ var (
 	// senders such as Alertmanager do not escape < and >.
 	referencePattern = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:(?:mailto|tel|sms|sips?|callto|facetime|skype|xmpp|matrix|geo):|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone|!all)(?:\|([^<>]*))?>`)
 	entities         = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
-	markers          = strings.NewReplacer(callMarker, "@here", hereMarker, "@here")
+	markers          = strings.NewReplacer(callMarker, callWord, hereMarker, "@here")
 	atHere           = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
 
 	// codeOrWord matches a code block, an inline code span or a word. In Slack, code fences need not be on their own
@@ -43,8 +43,6 @@ var (
 type content struct {
 	text  string
 	calls bool // the post calls every member
-
-	hasLateCallWord bool // the post does not call, because a letter or digit stands before its plain call word
 }
 
 // renderSlackMessage converts a Slack JSON message to plain text, and returns its channel and its content. It returns
@@ -78,7 +76,7 @@ func renderSlackMessage(payload []byte, forMattermost bool) (channel string, _ c
 		channel = scalarText(fmt.Sprint(m["channel"]))
 	}
 	text = markers.Replace(escapeHereMentions(separateMentions(text)))
-	return channel, content{text: text, calls: found.call, hasLateCallWord: found.lateWord}, nil
+	return channel, content{text: text, calls: found == callAlert}, nil
 }
 
 // object is a decoded JSON object. It is a map rather than a struct, because senders often use the wrong types for

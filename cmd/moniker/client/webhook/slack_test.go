@@ -29,7 +29,7 @@ const (
 func TestSlackPayloadsAreRenderedAsPlainText(t *testing.T) {
 	for name, c := range map[string]struct{ body, want string }{
 		"Alertmanager": {alertmanager, "[red] [FIRING:1] DiskFull (db1) (http://am:9093/#/alerts?receiver=chat)\nfree < 5% and load > 3\nRunbook (https://wiki/disk)"},
-		"Grafana": {grafana, "[red] @here @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
+		"Grafana": {grafana, "[red] @all @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
 			"http://grafana/1.png\nGrafana v10.4.0\n[from/Grafana]"},
 		"GitLab": {"payload=" + url.QueryEscape(gitlab), "[red] Ann (ann)\nPipeline #12 has failed in 01:05 (https://git/p/-/pipelines/12/failures)\n" +
 			"Branch: main (https://git/p/-/commits/main)\nFailed job: test (https://git/p/-/jobs/7)\np"},
@@ -84,7 +84,7 @@ func renderSlackText(t *testing.T, text string) string {
 
 func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 	for text, want := range map[string]string{
-		"<!channel>Disk full":             "@here Disk full",
+		"<!channel>Disk full":             "@all Disk full",
 		"full<!here>":                     "full @here",
 		"<!here>: a (<!here>), *<!here>*": "@here: a (@here), *@here*",
 		"<@ann><@bob>,<@cy>see<#C1|ops>":  "@ann @bob, @cy see #ops",
@@ -98,7 +98,7 @@ func TestMentionsAreSeparatedFromAdjacentWords(t *testing.T) {
 	for _, before := range neighbours {
 		for _, after := range neighbours {
 			search := match.MentionSearch{Nick: "here", NeedsSign: true}
-			if got := renderSlackText(t, before+"<!channel>"+after); !search.In(got, true, nil) {
+			if got := renderSlackText(t, before+"<!here>"+after); !search.In(got, true, nil) {
 				t.Errorf("%q does not alert the room", got)
 			}
 		}

@@ -21,12 +21,14 @@ func statusForError(err error) (status int, reason string) {
 		return http.StatusServiceUnavailable, err.Error() + " " + stillQueued
 	case errors.Is(err, context.Canceled):
 		return http.StatusServiceUnavailable, stillQueued
+	case errors.Is(err, errNoAnswer):
+		return http.StatusServiceUnavailable, "The cluster has not said yet whether a room is private. Send the post again later."
 	case !errors.As(err, &refusal):
 		return http.StatusServiceUnavailable, "The webhook stops. Send the post again later."
 	case refusal.Code == "bad request", refusal.Code == "too long":
 		return http.StatusBadRequest, refusal.Error()
 	case refusal.Code == "not in room": // replace the cluster's text, which is written for bot authors
-		return http.StatusForbidden, "The bot is not in the room any more. If the room exists, the bot joins when moniker webhook is restarted."
+		return http.StatusForbidden, "The bot is not in the room. The webhook's log says what to do."
 	}
 	return http.StatusForbidden, refusal.Error()
 }

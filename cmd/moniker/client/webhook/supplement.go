@@ -132,8 +132,8 @@ func (r *renderer) renderTopLevelAttachment(m object, mainText string) string {
 
 // renderSupplement returns the lines that follow the main text of m, each with a leading newline. They are a
 // top-level attachment, the parts that are not shown yet, the username, and @here if only a repeated part or link_names
-// asks for it. It also returns the alerts in all parts of m.
-func (r *renderer) renderSupplement(m object, mainText string) (lines string, found alerts) {
+// asks for it. It also returns the strongest alert in all parts of m.
+func (r *renderer) renderSupplement(m object, mainText string) (lines string, found alert) {
 	attachment := r.renderTopLevelAttachment(m, mainText)
 	var shown shownText
 	shown.add(mainText)
@@ -148,13 +148,13 @@ func (r *renderer) renderSupplement(m object, mainText string) (lines string, fo
 		}
 	}
 	if mainText == "" && out.Len() == 0 {
-		return "", alerts{}
+		return "", noAlert
 	}
 	if name := scalarText(m["username"]); name != "Alertmanager" { // Alertmanager's default identifies no host
 		out.WriteString(usernameLine(name))
 	}
-	found = r.findAlerts(m, mainText+"\n"+attachment+"\n"+strings.Join(r.supplement, "\n"))
-	if found.here && !strings.Contains(mainText+out.String(), hereMarker) {
+	found = r.findAlert(mainText + "\n" + attachment + "\n" + strings.Join(r.supplement, "\n"))
+	if found == hereAlert && !strings.Contains(mainText+out.String(), hereMarker) {
 		out.WriteString("\n" + hereMarker)
 	}
 	return out.String(), found

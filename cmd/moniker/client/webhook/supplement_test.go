@@ -12,9 +12,9 @@ const headerBlock = `{"type":"header","text":"*Build* <http://b|12> failed"}`
 
 // Users anchor filters on the main text, so it must not change.
 var supplementCases = []struct{ body, main, supplement string }{
-	{`{"text":"@channel a","link_names":true}`, "@channel a", "\n@here"},
+	{`{"text":"@channel a","link_names":true}`, "@channel a", ""},
 	{`{"attachments":[{"text":"@here a"}],"link_names":1}`, "@ here a", "\n@here"},
-	{`{"text":"@everyone","parse":"full"}`, "@everyone", "\n@here"},
+	{`{"text":"@everyone","parse":"full"}`, "@everyone", ""},
 	{`{"text":"<!here> @channel","link_names":true}`, "@here @channel", ""},
 	{`{"text":"@channel a","link_names":false}`, "@channel a", ""},
 	{"{\"text\":\"channel a@channel.org `@channel`\",\"link_names\":true}", "channel a@channel.org `@channel`", ""},
@@ -31,7 +31,7 @@ var supplementCases = []struct{ body, main, supplement string }{
 	{`{"title":"a","blocks":[{"type":"video","video_url":"http://v"}]}`, "", "a\nhttp://v"},
 	{`{"attachments":[{"text":"a","actions":[{"integration":{"url":"http://secret"},"options":[{"text":"alice"}]}]}]}`, "a", ""},
 	{`{"text":"http://x/?q=@channel","link_names":true}`, "http://x/?q=@channel", ""},
-	{`{"text":"_@channel_","link_names":true}`, "_@channel_", "\n@here"},
+	{`{"text":"_@channel_","link_names":true}`, "_@channel_", ""},
 	{`{"pretext":"a"}`, "", "a"},
 	{`{"title":"a","message":"b","color":"danger"}`, "", ""},
 	{`{"username":"a"}`, "", ""},
@@ -66,7 +66,7 @@ func TestUsernameMentionsNoUser(t *testing.T) {
 
 func TestTruncatedPostStillAlertsRoom(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
-		f.send(f.Context(), `{"link_names":true,"text":"@channel`+strings.Repeat(`\na`, 100)+`"}`)
+		f.send(f.Context(), `{"link_names":true,"text":"@here`+strings.Repeat(`\na`, 100)+`"}`)
 		if got := f.transcript(); !strings.HasSuffix(got, "left out]\n@here") {
 			f.Errorf("the room has %q", got)
 		}

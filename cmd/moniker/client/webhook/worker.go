@@ -32,6 +32,25 @@ type roomWorker struct {
 	log    *log.Logger
 }
 
+// queuedPost is the result of an attempt to queue a post.
+type queuedPost struct {
+	worker  *roomWorker
+	post    *post
+	isRetry bool
+	err     error // why the queue has refused the post
+}
+
+// enqueue adds a post to the queue, with the text that the room is to see.
+func (w *roomWorker) enqueue(c content) queuedPost {
+	if !c.calls && hasCallWord(c.text) {
+		w.log.Printf("%s: %s", w.room, idleWordWarning)
+	}
+	l := w.limits.Load()
+	c.text = l.truncate(l.showCall(c))
+	p, isRetry, err := w.queue.add(c)
+	return queuedPost{worker: w, post: p, isRetry: isRetry, err: err}
+}
+
 // run sends posts until ctx is done, and then drops the posts that are still queued.
 func (w *roomWorker) run(ctx context.Context) {
 	for ctx.Err() == nil {
