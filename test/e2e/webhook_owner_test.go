@@ -105,6 +105,25 @@ func TestWebhookRefusesUnknownChannelWhileAnotherRoomIsPrivate(t *testing.T) {
 	hook.awaitLog("is none of the rooms #ops, #pay, and #pay is private")
 }
 
+func TestWebhookServesOtherRoomsUntilMissingRoomIsCreated(t *testing.T) {
+	d := startDemo(t)
+	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
+	d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
+	hook.Process = d.launchAndAwaitOutput(t, "posts in #ops. Listening on", slices.Concat([]string{program}, hook.args("alerts"), []string{"--room", "builds"})...)
+	wantStatuses := func(want map[string]int) {
+		t.Helper()
+		for channel, status := range want {
+			if got := hook.post(`{"text":"failed","channel":"` + channel + `"}`); got != status {
+				t.Errorf("a post for %s has the status %d, want %d: %s", channel, got, status, &hook.Err)
+			}
+		}
+	}
+	wantStatuses(map[string]int{"#ops": http.StatusOK, "#builds": http.StatusForbidden, "#general": http.StatusBadRequest})
+	d.runSSH(t, "alice", "alice", "n1", "", "join", "builds").Want(t, exitOK)
+	hook.awaitLog("#builds: the bot has joined the room")
+	wantStatuses(map[string]int{"#ops": http.StatusOK, "#builds": http.StatusOK, "#general": http.StatusOK})
+}
+
 func TestWebhookKeepsNicknameAndPrivateRoomAfterOutage(t *testing.T) {
 	d := startDemo(t)
 	d.mustAdmin(t, "setting", "set", "lease.grace", "0")

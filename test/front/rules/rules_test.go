@@ -503,7 +503,7 @@ func assertClientWorks(v *fronttest.Client, room string) {
 }
 
 // webhookNotInRoom is the webhook's response for a room that it could not join. It gives no more specific reason,
-// because the webhook tries to join only at startup.
+// because a post does not try to join.
 const webhookNotInRoom = "403 The bot is not in the room"
 
 // checkBlocksPostAndJoin checks that alice can neither post in #ops nor join it, and that she is shown the reason.

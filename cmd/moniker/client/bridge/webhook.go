@@ -66,8 +66,9 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	cmd.Long = "Accept Slack's incoming-webhook JSON at a secret path, and send it to a room as\n" +
 		"plain text. The HTTP status is 200 when the cluster has accepted the message.\n" +
 		"When a node fails, the bot continues on another node.\n\n" +
-		"The rooms must exist, and a private room needs an /invite. If a post's channel\n" +
-		"is none of them, the post goes to the first, unless another one may be private.\n\n" +
+		"The bot creates no room, and a private room needs an /invite. The webhook exits\n" +
+		"if it can join none of its rooms. If a post's channel is none of them, the post\n" +
+		"goes to the first, unless another one is private or missing.\n\n" +
 		"The bot needs a key of its own. It uses OpenSSH's known_hosts and ~/.ssh/config."
 	cmd.Example = "  ssh-keygen -t ed25519 -N '' -f alerts.key\n" +
 		"  moniker webhook -i alerts.key -p 2222 alerts@chat1,chat2,chat3 --room ops"
@@ -130,17 +131,18 @@ func (w *webhookCommand) serve(ctx context.Context, c *client.Client, l net.List
 	if err := registerBotNick(ctx, c, hello.Nick); isRefusal(err) {
 		fmt.Fprintf(w.errs, "The nickname %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
 	}
-	for _, room := range w.rooms {
-		if err := joinExistingRoom(ctx, c, hello.Nick, room); err != nil {
-			return err
-		}
-		warnIfUnread(ctx, c, room, w.errs)
+	missing, err := joinRooms(ctx, c, hello.Nick, w.rooms, w.errs)
+	if err != nil {
+		return err
 	}
 	handler := webhook.New(c, hello, w.secret, w.rooms, w.errs)
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	for _, room := range missing {
+		running.Go(func() { joinWhenPossible(ctx, c, hello.Nick, room, w.errs) })
+	}
 	running.Go(func() {
 		for e := range c.Events(ctx) {
 			switch {
@@ -156,7 +158,8 @@ func (w *webhookCommand) serve(ctx context.Context, c *client.Client, l net.List
 	if f, is := w.out.(*os.File); is && term.IsTerminal(int(f.Fd())) {
 		path = w.secret
 	}
-	fmt.Fprintf(w.out, "%s posts in %s. Listening on http://%s/%s\n", hello.Nick, strings.Join(w.rooms, ", "), l.Addr(), path)
+	joined := slices.DeleteFunc(slices.Clone(w.rooms), func(room string) bool { return slices.Contains(missing, room) })
+	fmt.Fprintf(w.out, "%s posts in %s. Listening on http://%s/%s\n", hello.Nick, strings.Join(joined, ", "), l.Addr(), path)
 	if err := handler.Serve(ctx, l); err != nil {
 		return cli.Failf("", "cannot accept connections on %s: %v.", l.Addr(), err)
 	}
