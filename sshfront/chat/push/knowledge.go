@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 const (
 	missesUntilFailing = 2
+	sameMoment         = time.Second // a push that was accepted so shortly before a request shows that the token is valid
 
 	checkInterval        = time.Minute
 	urgentCheckInterval  = 5 * time.Second
@@ -18,9 +20,9 @@ const (
 // observation is the result of a push or of a check. A check shows only that ntfy answers and knows the token.
 type observation struct {
 	answer
-	at       time.Time
-	topic    string // empty for a check
-	hasToken bool
+	began, at time.Time // when the request began and ended
+	topic     string    // empty for a check
+	hasToken  bool
 }
 
 // knowledge is what a node has learned about the ntfy server. Its methods are pure functions.
@@ -34,8 +36,10 @@ type knowledge struct {
 	needsToken   bool // the refusal lasts, because the node has no token
 	limitedUntil time.Time
 
-	accepted    time.Time // the last push that ntfy has accepted
-	deniedTopic string    // the topic that has got 403 since then
+	// A user can reserve their topic at ntfy. It then gets 403 among accepted pushes, which is no fault of the node.
+	accepted      time.Time // the last push that ntfy has accepted
+	deniedTopic   string    // the last topic that has got 403 since then
+	reservedTopic string
 }
 
 // isMiss reports whether a request has not got through to a working ntfy server that knows the token.
@@ -54,20 +58,47 @@ func (k knowledge) after(o observation) knowledge {
 	}
 	switch {
 	case o.accepted:
-		return knowledge{accepted: o.at}
+		return k.afterAccepted(o)
 	case o.status == http.StatusTooManyRequests:
 		k.limitedUntil = o.at.Add(refillTime)
 	case o.isMiss() && (k.misses > 0 || !k.pushMissed):
 		k.misses++
 		k.miss = o.answer
 		k.pushMissed = true
-	case o.status == http.StatusForbidden && k.mayBeReserved(o):
-		k.deniedTopic = o.topic
+	case o.status == http.StatusForbidden:
+		return k.afterDenial(o)
 	default: // also a second miss with a good check between the two, because only pushes fail then
-		k.refusal = o.answer
-		k.refusedUntil = o.at.Add(maxAge)
-		k.needsToken = o.isDenialByNtfy() && !o.hasToken
+		return k.afterRefusal(o)
 	}
+	return k
+}
+
+// afterAccepted forgets all failures, except that one other topic is denied.
+func (k knowledge) afterAccepted(o observation) knowledge {
+	reserved := cmp.Or(k.deniedTopic, k.reservedTopic)
+	if reserved == o.topic {
+		reserved = ""
+	}
+	return knowledge{accepted: o.at, reservedTopic: reserved}
+}
+
+func (k knowledge) afterDenial(o observation) knowledge {
+	if o.topic == k.reservedTopic {
+		return k
+	}
+	isAmongAccepted := k.deniedTopic == "" && o.began.Sub(k.accepted) < sameMoment
+	k.deniedTopic = o.topic
+	if isAmongAccepted {
+		k.reservedTopic = o.topic
+		return k
+	}
+	return k.afterRefusal(o)
+}
+
+func (k knowledge) afterRefusal(o observation) knowledge {
+	k.refusal = o.answer
+	k.refusedUntil = o.at.Add(maxAge)
+	k.needsToken = o.isDenialByNtfy() && !o.hasToken
 	return k
 }
 
@@ -83,11 +114,6 @@ func (k knowledge) afterCheck(o observation) knowledge {
 		k.misses = 0
 	}
 	return k
-}
-
-// mayBeReserved reports whether a denied topic is the only one among accepted pushes. Its user may have reserved it.
-func (k knowledge) mayBeReserved(o observation) bool {
-	return o.at.Sub(k.accepted) < maxAge && (k.deniedTopic == "" || k.deniedTopic == o.topic)
 }
 
 func (k knowledge) isCutOff() bool { return k.misses >= missesUntilFailing }

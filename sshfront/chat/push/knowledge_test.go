@@ -24,7 +24,7 @@ func learn(t *testing.T, story string, hasToken bool) (k knowledge, now time.Tim
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := observation{answer: answer{status: status}, at: now, hasToken: hasToken}
+		o := observation{answer: answer{status: status}, began: now, at: now, hasToken: hasToken}
 		if topic != "check" {
 			o.topic = topic
 			o.accepted = status == 200 && !byProxy
@@ -79,7 +79,9 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 		{story: "b:200 a:403 1m a:403", state: working},
 		{story: "b:200 a:403 b:200 c:403", noToken: true, state: working},
 		{story: "b:200 a:403 b:403", state: failing, cause: "--push-token"},
-		{story: "b:200 24h a:403", state: failing, cause: "--push-token"},
+		{story: "a:403 b:200 1m a:403", state: working},
+		{story: "b:200 a:403 1m a:200 1m a:403", state: failing, cause: "--push-token"},
+		{story: "b:200 2s a:403", state: failing, cause: "--push-token"},
 
 		{story: "a:429 check:200 4m", state: limited, cause: "limit"},
 		{story: "a:429 5m", state: working},

@@ -98,7 +98,7 @@ func (c *ntfyClient) publish(ctx context.Context, n notification) answer {
 		return a
 	}
 	c.limiter.record(a, began, time.Now())
-	c.monitor.record(observation{answer: a, at: time.Now(), topic: n.topic, hasToken: c.token != ""})
+	c.monitor.record(observation{answer: a, began: began, at: time.Now(), topic: n.topic, hasToken: c.token != ""})
 	if a.accepted {
 		c.sent.Add(1)
 		return a
