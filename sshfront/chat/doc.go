@@ -31,7 +31,9 @@
 //	messages.go    post, edit, delete, react; notes.go reports who will not see a message
 //	alerts.go      finds @here and @all, and says why they had no effect; reach.go says whom a call can reach
 //	directcall.go  says whether a call in a direct message can alert its recipient
-//	roll.go        finds who has answered a call
+//	roll.go        finds who has answered a call; findcall.go chooses that call
+//	presence.go    tells a person from a program that uses their account
+//	phones.go      says whose phone can ring, and explains failing pushes
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room
 //	moderation.go  kick, ban, mute, appoint a moderator

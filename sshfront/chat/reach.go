@@ -8,58 +8,115 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat/lookup"
-	"moniker/sshfront/chat/pushtopic"
+	"moniker/fsm/setting"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 )
 
-const maxUnreachableNames = 20
+const (
+	maxNamesOnPublicServer = 20 // limits the users to phone, if the server is not a team's
+	maxNamesToCallAgain    = 10
+)
 
-// isAlertedByCall reports whether anything alerts a user of a call in a room or conversation: a push, or a session at
-// which they are not away. It does not depend on their ignore list, which is private.
-func (a Actor) isAlertedByCall(st *fsm.State, place string, who id.Identity) bool {
+// isAlertedByCall reports whether anything alerts a user of a call in a room or conversation: a push, or a terminal that
+// they are at. It does not depend on their ignore list, which is private.
+func (a Actor) isAlertedByCall(st *fsm.State, pushes pushstate.State, place string, who id.Identity) bool {
 	r, isRoom := st.Rooms().Room(place)
 	if isRoom && (!st.Rooms().In(place, who) || st.Profiles().OfUser(who).Notify(place) == profile.NotifyNothing) {
 		return false
 	}
-	_, away := st.Away(who)
-	return (lookup.Connected(st, who) && !away) || (r.Retention != room.RetainNothing && a.hasPush(st, who))
+	return isAtTerminal(st, who) || (r.Retention != room.RetainNothing && a.canRingPhone(st, pushes, who))
 }
 
-// hasPush reports whether a user has a push address that this node's pushes get to.
-func (a Actor) hasPush(st *fsm.State, who id.Identity) bool {
-	return pushtopic.HasPush(st.Profiles().OfUser(who), a.PushURL) && st.MayLogIn(who)
+// wouldRing reports whether a call from the actor in a direct message would alert another user.
+func (a Actor) wouldRing(st *fsm.State, pushes pushstate.State, who id.Identity) bool {
+	return who != a.Who && st.MayCallUser().Code == fsm.OK && a.isAlertedByCall(st, pushes, room.Conversation(a.Who, who), who)
 }
 
-// describeReach tells the actor, who has called their room, whom they must phone. It does not say whom the call has
-// reached, because a push can still fail.
-func (a Actor) describeReach() string {
-	called := 0
-	var unalerted []string
+// reach describes the users whom a call of a room is meant for.
+type reach struct {
+	pushes   pushstate.State
+	expected int      // all of these users, who are also those on the roll
+	members  int      // those who are in the room
+	toCall   []string // the sorted nicknames of those whom only another call would alert
+	toPhone  []string // the sorted nicknames of those whom no call alerts
+}
+
+func (a Actor) findReach() reach {
+	r := reach{pushes: a.PushState()}
 	a.visitCallable(a.expectedUsers(), a.Who, func(st *fsm.State, who id.Identity) {
+		r.expected++
 		if st.Rooms().In(a.Place, who) {
-			called++
+			r.members++
 		}
-		if !a.isAlertedByCall(st, a.Place, who) {
-			unalerted = append(unalerted, bestKnownNick(st, who))
+		switch {
+		case a.isAlertedByCall(st, r.pushes, a.Place, who):
+		case a.wouldRing(st, r.pushes, who):
+			r.toCall = append(r.toCall, bestKnownNick(st, who))
+		default:
+			r.toPhone = append(r.toPhone, bestKnownNick(st, who))
 		}
 	})
+	slices.Sort(r.toCall)
+	slices.Sort(r.toPhone)
+	return r
+}
+
+// describeReach tells the actor, who has called their room, whom they must phone or call again. It does not say whom the
+// call has reached, because a push can still fail.
+func (a Actor) describeReach() string {
+	r := a.findReach()
+	if r.expected == 0 { // the roll is empty
+		return a.describeCalled(r)
+	}
 	l := a.Lang
-	text := l.Text("Called %s.", lang.Count(called, "member"))
-	if called == 0 {
-		text = l.Text("This called nobody, because no other person is in %s.", a.Place)
+	toPhone := a.limitNamesToPhone(r.toPhone)
+	var text string
+	switch {
+	case r.pushes.IsTrouble() && len(toPhone) == 0:
+		text = explainPushTrouble(l, r.pushes, nil) + " " + l.Text("Everybody is at a terminal.")
+	case r.pushes.IsTrouble():
+		text = explainPushTrouble(l, r.pushes, toPhone)
+	case len(toPhone) == 0:
+		text = a.describeCalled(r)
+	default:
+		text = a.describeCalled(r) + " " + l.Text("Nothing alerts these, so phone them: %s.", joinNames(l, toPhone))
 	}
-	if len(unalerted) > 0 {
-		slices.Sort(unalerted)
-		names := strings.Join(texts.TruncateList(l, maxUnreachableNames, unalerted), l.Text(", "))
-		text += " " + l.Text("Nothing alerts these, so phone them: %s.", names)
-	}
-	if called+len(unalerted) == 0 { // the roll is empty
-		return text
+	if len(r.toCall) > 0 {
+		text += "\n" + a.adviseOtherCall(r.toCall)
 	}
 	return text + "\n" + a.rollHint().In(l)
+}
+
+func (a Actor) describeCalled(r reach) string {
+	switch {
+	case r.members == 0:
+		return a.Lang.Text("This called nobody, because no other person is in %s.", a.Place)
+	case r.members < r.expected:
+		return a.Lang.Text("Called %s, out of %s who should answer.", lang.Count(r.members, "member"), texts.FormatCount(r.expected))
+	}
+	return a.Lang.Text("Called %s.", lang.Count(r.members, "member"))
+}
+
+// limitNamesToPhone shortens a list of users to phone, but never on a closed server, where each of them is needed.
+func (a Actor) limitNamesToPhone(names []string) []string {
+	if fsm.Query(a.View, func(st *fsm.State) bool { return st.Settings().Get(setting.Allowlist) != 0 }) {
+		return names
+	}
+	return texts.TruncateList(a.Lang, maxNamesOnPublicServer, names)
+}
+
+// adviseOtherCall says how to alert users whom the call of the actor's room does not alert. It keeps the matter of a
+// private room out of the lobby.
+func (a Actor) adviseOtherCall(names []string) string {
+	l := a.Lang
+	list := joinNames(l, texts.TruncateList(l, maxNamesToCallAgain, names))
+	if a.Place == room.Lobby || a.RoomProperties().Private {
+		return l.Text("This call does not ring %s. To ring one of them: /call NAME TEXT", list)
+	}
+	return l.Text("This call does not ring %s. Call them in #lobby, or one of them with /call NAME TEXT.", list)
 }
 
 // rollHint says how the actor can get the roll of their room.

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/match"
@@ -20,7 +21,6 @@ import (
 const RollCommand = "rollcall"
 
 const (
-	ownCallAge  = id.Hour  // for this long, the asker's own call takes precedence over newer calls
 	maxRollWork = 32 << 20 // limits the messages after a call that are read, in bytes as counted by Message.Cost
 
 	// maxRoomCandidates limits the spellings in a call that are looked up as rooms. In Chinese, each letter after a #
@@ -28,9 +28,10 @@ const (
 	maxRoomCandidates = 1024
 )
 
-// Roll says who has answered a call. It is computed from the asker's rooms and the open rooms, so nothing is stored for
-// it. It does not use logins or read positions, because reconnect loops, cron jobs and direct messages change those
-// while the user is absent. It disregards the asker's ignore list.
+// Roll says who has answered a call. It is computed from the open rooms and from the asker's rooms and conversations, so
+// nothing is stored for it. A login or a read position is no answer, because unattended terminals cause both. A message,
+// a reaction or a join is an answer only if its user was present, because cron jobs cause those. The roll disregards the
+// asker's ignore list.
 type Roll struct {
 	Room              string
 	Call              history.Message
@@ -38,15 +39,21 @@ type Roll struct {
 
 	Incomplete *lang.Phrase // why Missing may have users who have answered; nil if all messages were read
 
-	suggestsCall bool // the asker is at a terminal, and /call would alert one of the missing users
+	PushTrouble pushstate.State // Failing or Limited; empty while pushes are not in trouble
+
+	toPhone      []string // during PushTrouble, the missing users who are not at a terminal
+	suggestsCall bool     // the asker is at a terminal, and /call would alert one of the missing users
 }
 
 // Text returns the lines that show the roll. The clock formats the time of the call.
 func (r Roll) Text(l lang.Lang, clock func(id.Wall) string) string {
 	answered, all := texts.FormatCount(len(r.Answered)), texts.FormatCount(len(r.Answered)+len(r.Missing))
 	text := l.Text("%s of %s have answered %s's call of %s in %s.", answered, all, r.Call.Nick, clock(r.Call.Wall), r.Room)
+	if trouble := explainPushTrouble(l, r.PushTrouble, r.toPhone); trouble != "" {
+		text = trouble + "\n" + text
+	}
 	if len(r.Missing) > 0 {
-		text += "\n" + l.Text("Missing: %s.", strings.Join(r.Missing, l.Text(", ")))
+		text += "\n" + l.Text("Missing: %s.", joinNames(l, r.Missing))
 	}
 	if r.Incomplete != nil {
 		text += "\n" + r.Incomplete.In(l)
@@ -58,7 +65,7 @@ func (r Roll) Text(l lang.Lang, clock func(id.Wall) string) string {
 }
 
 // Roll returns the roll of a call in the actor's room. If callID is zero, it takes the actor's newest call of the last
-// hour, or else the room's newest call.
+// hour, or else the room's newest call. If a person asks, a recent call of a person precedes newer calls of bots.
 func (a Actor) Roll(callID id.Event) (Roll, error) {
 	if err := a.checkMayAskForRoll(); err != nil {
 		return Roll{}, err
@@ -67,39 +74,53 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 	if err != nil {
 		return Roll{}, err
 	}
+	return a.rollOf(call), nil
+}
+
+// rollOf computes the roll of a call in the actor's room. The actor must be allowed to ask for it.
+func (a Actor) rollOf(call history.Message) Roll {
 	named := a.roomsNamedIn(call.Text)
-	wrote, incomplete := a.findAuthorsAfter(call.ID, append([]string{a.Place}, named...))
+	wrote, incomplete := a.findAuthorsAfter(call.ID, slices.Concat([]string{a.Place}, named, a.conversationsSince(call.ID)))
 	joinable := named
 	if a.RoomProperties().Private {
 		joinable = append(joinable, a.Place)
 	}
 	r := Roll{Room: a.Place, Call: call}
+	pushes := a.PushState()
+	if pushes.IsTrouble() {
+		r.PushTrouble = pushes
+	}
 	a.visitCallable(a.expectedUsers(), call.From, func(st *fsm.State, who id.Identity) {
+		nick := bestKnownNick(st, who)
 		reacted := slices.ContainsFunc(call.Reactions, func(re history.Reaction) bool { return slices.Contains(re.Who, who) })
 		joined := slices.ContainsFunc(joinable, func(name string) bool { return a.hasJoinedAfter(st, name, who, call.ID) })
-		if wrote[who] || reacted || joined {
-			r.Answered = append(r.Answered, bestKnownNick(st, who))
-		} else {
-			r.Missing = append(r.Missing, bestKnownNick(st, who))
-			r.suggestsCall = r.suggestsCall || (a.Kind.IsTerminal() && a.wouldRing(st, who))
+		if (wrote[who] || reacted || joined) && wasPresentSince(st, who, call) {
+			r.Answered = append(r.Answered, nick)
+			return
+		}
+		r.Missing = append(r.Missing, nick)
+		switch {
+		case !pushes.IsTrouble():
+			r.suggestsCall = r.suggestsCall || (a.Kind.IsTerminal() && a.wouldRing(st, pushes, who))
+		case who != a.Who && !isAtTerminal(st, who):
+			r.toPhone = append(r.toPhone, nick)
 		}
 	})
 	slices.Sort(r.Answered)
 	slices.Sort(r.Missing)
+	slices.Sort(r.toPhone)
 	if len(r.Missing) > 0 {
 		r.Incomplete = incomplete
 	}
-	return r, nil
-}
-
-// wouldRing reports whether a call from the actor in a direct message would alert another user.
-func (a Actor) wouldRing(st *fsm.State, who id.Identity) bool {
-	return who != a.Who && st.MayCallUser().Code == fsm.OK && a.isAlertedByCall(st, room.Conversation(a.Who, who), who)
+	return r
 }
 
 // checkMayAskForRoll admits the users who may call the actor's room, because a roll lists its offline members. The
 // interval between two calls does not matter.
 func (a Actor) checkMayAskForRoll() error {
+	if a.PartnerNick != "" {
+		return newRefusal(fsm.NotThere, "A DM has no roll call. For a call in a room: /rollcall #ROOM")
+	}
 	if _, err := a.ResolveJoinedRoom(a.Place); err != nil {
 		return err
 	}
@@ -122,43 +143,18 @@ func explainNoRoll(place string) *lang.Phrase {
 	return lang.New("%s keeps no messages, so it has no roll call.", place)
 }
 
-func isCall(row *archival.Row) bool { return row.Call && !row.Deleted() }
-
-// findCall returns the call that Roll describes for an ID.
-func (a Actor) findCall(callID id.Event) (history.Message, error) {
-	if callID.IsZero() {
-		return a.findNewestCall()
-	}
-	switch rows, missing := a.readerWithIgnored().Get(chathistory.Ref{Place: a.Place, ID: callID}); {
-	case missing.Unavailable != nil:
-		return history.Message{}, &Refusal{Code: fsm.NotThere, Phrase: missing.ExplainUnavailable()}
-	case len(rows) == 0, rows[0].Deleted():
-		return history.Message{}, newRefusal(fsm.NotThere, "%s has no message with that ID.", a.Place)
-	case !rows[0].Call:
-		return history.Message{}, newRefusal(fsm.NotThere, "That message called nobody, so it has no roll call.")
-	default:
-		return rows[0].Message, nil
-	}
-}
-
-func (a Actor) findNewestCall() (history.Message, error) {
-	all := chathistory.Query{Places: chathistory.FullHistorySpans(a.Place), Match: isCall}
-	own := all
-	own.Since = fsm.Query(a.View, (*fsm.State).Clock) - id.Wall(ownCallAge) + 1
-	own.Match = func(row *archival.Row) bool { return row.From == a.Who && isCall(row) }
-	noCall := newRefusal(fsm.NotThere, "No call was found in %s.", a.Place).withHint("For a call in another room: /rollcall #ROOM")
-	if called := a.RoomProperties().Called; called.ByPerson == 0 && called.ByBot == 0 { // saves reading the whole history
-		return history.Message{}, noCall
-	}
-	for _, q := range []chathistory.Query{own, all} {
-		switch rows, missing := a.readerWithIgnored().Open(q).Next(chathistory.Budget{Rows: 1}); {
-		case len(rows) > 0:
-			return rows[0].Message, nil
-		case missing.Unavailable != nil:
-			noCall = &Refusal{Code: fsm.NotThere, Phrase: missing.ExplainUnavailable()}
+// conversationsSince returns the actor's conversations that have a message after an event in memory. That keeps most
+// rolls from reading the archive.
+func (a Actor) conversationsSince(after id.Event) (found []string) {
+	places := fsm.Query(a.View, func(st *fsm.State) []string { return st.Rooms().Reads(a.Who) })
+	ViewInChunks(a.View, places, func(st *fsm.State, some []string) {
+		for _, place := range some {
+			if archival.IsPartner(a.Who, place) && len(st.History().After(place, after)) > 0 {
+				found = append(found, place)
+			}
 		}
-	}
-	return history.Message{}, noCall
+	})
+	return found
 }
 
 // roomSignsAsMentions lets the search for mentions, which knows the word boundaries of each script, find room names.
@@ -186,16 +182,18 @@ func (a Actor) roomsNamedIn(text string) (named []string) {
 	return named
 }
 
-// findAuthorsAfter returns the users who have an undeleted message after an event in one of the rooms. If it could not
-// read all those messages, it also returns the reason.
-func (a Actor) findAuthorsAfter(after id.Event, rooms []string) (authors map[id.Identity]bool, incomplete *lang.Phrase) {
+// findAuthorsAfter returns the users who have an undeleted message after an event in one of the places. The actor's own
+// DMs do not count. If it could not read all those messages, it also returns the reason.
+func (a Actor) findAuthorsAfter(after id.Event, places []string) (authors map[id.Identity]bool, incomplete *lang.Phrase) {
 	authors = map[id.Identity]bool{}
 	reader := a.readerWithIgnored()
 	reader.OpenRooms = true
 	cursor := reader.Open(chathistory.Query{
-		Places: chathistory.FullHistorySpans(rooms...), After: after, Forward: true, Match: chathistory.IsNotDeleted,
+		Places: chathistory.FullHistorySpans(places...), After: after, Forward: true, Match: chathistory.IsNotDeleted,
 		Filter: func(row *archival.Row) bool {
-			authors[row.From] = true
+			if row.From != a.Who || !archival.IsPartner(a.Who, row.Place) {
+				authors[row.From] = true
+			}
 			return false // the rows are not needed
 		},
 	})

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/amount"
 	"moniker/sshfront/text/fsmtime"
@@ -16,10 +17,12 @@ import (
 	"moniker/sshfront/text/render"
 )
 
-const rollcallHelp = `A colleague has answered a call (@all) after reacting to it, writing in ROOM, or
-joining or writing in a room that the call names, if it is open or yours. ID is
-the call's id from send --json. Without it, your own call of the last hour
-counts, or else the newest. The exit status is 1 if a user is missing.`
+const rollcallHelp = `A colleague has answered a call (@all) after reacting to it, writing in ROOM,
+sending you a DM, or joining or writing in a room that the call names, if it is
+open or yours. Commands such as send count only while that colleague is logged
+in and not idle. ID is the call's id from send --json. Without it, your own call
+of the last hour counts, or else the newest. The exit status is 1 if a user is
+missing.`
 
 // rollRecord is the JSON form of a roll. The ID, the time and the author are those of the call.
 type rollRecord struct {
@@ -31,6 +34,8 @@ type rollRecord struct {
 	Answered   []string    `json:"answered"`
 	Missing    []string    `json:"missing"`
 	Incomplete bool        `json:"incomplete,omitempty"` // some of the missing users may have answered
+
+	Pushes pushstate.State `json:"pushes,omitempty"` // "failing" or "limited"
 }
 
 // rollcallArgs holds the parsed command line of rollcall.
@@ -101,6 +106,7 @@ func (c command) printRoll(r chat.Roll, asJSON bool) error {
 		return c.writeJSON(rollRecord{
 			ID: record.ID(r.Call.ID), Time: record.Time(r.Call.Wall), Room: r.Room, Nick: r.Call.Nick, Owner: r.Call.From,
 			Answered: append([]string{}, r.Answered...), Missing: append([]string{}, r.Missing...), Incomplete: r.Incomplete != nil,
+			Pushes: r.PushTrouble,
 		})
 	}
 	now := c.Client.Now()

@@ -108,10 +108,10 @@ func TestRollcallNeverFallsBackToOlderCall(t *testing.T) {
 	withCall(t, "@all", func(f *fronttest.Fixture, _ id.Event) {
 		f.Post("bob", "ops", "here")
 		f.Post("carol", "ops", "here")
-		tooSoon := f.ApplyAsUser("alice", fsm.Post{Room: "#ops", Text: "@all", Form: fsm.Here | fsm.Call})
+		noCall := f.ApplyAsUser("alice", fsm.Post{Room: "#ops", Text: "@all", Form: fsm.Here})
 		elsewhere := f.ApplyAsUser("alice", fsm.Post{Room: "#spare", Text: "@all", Form: fsm.Here | fsm.Call})
 		f.RunCommand("rollcall ops").AssertExited(0, "2 of 2")
-		f.RunCommand(rollcallLine("--wait 15m", tooSoon)).AssertExited(1, "That message called nobody")
+		f.RunCommand(rollcallLine("--wait 15m", noCall)).AssertExited(1, "That message called nobody")
 		f.RunCommand(rollcallLine("--wait 15m", elsewhere)).AssertExited(1, "#ops has no message with that ID")
 		for _, missingID := range []string{"--wait 15m ops", "--wait 0s ops", "--wait 15m ops ''", "--wait 15m ops 0-0"} {
 			f.RunCommand("rollcall "+missingID).AssertExited(2, "--wait needs the ID")

@@ -22,13 +22,14 @@ func explainSubject(c Call, name string) (text, command string) {
 }
 
 func explainCalls(c Call) string {
-	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone at once. "+
-		"You are told whom nothing alerts, and /rollcall shows who has answered.")) + "\n" +
-		c.wrapText(c.Lang.Text("To answer a call, write in its room, or in the room that it names. @here alerts only connected members. See also /help push"))
+	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone within a minute. "+
+		"You are told whom to phone, also if pushes fail, and /rollcall shows who has answered.")) + "\n" +
+		c.wrapText(c.Lang.Text("To answer a call, write in its room or in the room that it names, or send the caller a DM. "+
+			"A script's message is no answer. @here alerts only connected members. See also /help push"))
 }
 
 func explainPush(c Call) string {
-	text := c.wrapText(c.Lang.Text("Push sends calls to your phone at once, and mentions and DMs if they stay unread. "+
+	text := c.wrapText(c.Lang.Text("Push sends calls to your phone with the highest priority, and mentions and DMs if they stay unread. "+
 		"Install the ntfy app, open it and allow notifications. Type /set push on, and subscribe to the address that you get. "+
 		"Then lock your phone and type /notify test.")) + "\n" +
 		c.wrapText(c.Lang.Text("/set push shows the address again, /set push text adds the text of messages, and /set push off ends it. See also /help call."))

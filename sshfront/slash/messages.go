@@ -41,7 +41,7 @@ func messageCommands() []Command {
 		{
 			Name: "call", Usage: "NAME TEXT", FreeText: true, Private: true, Posts: hasTextAfterName,
 			Help: "send TEXT to NAME as a direct message that rings like a call. With push, their phone gets it at once, " +
-				"or a minute after its last call. You are told if nothing alerts them. To call a room, write @all in it",
+				"or a minute after its last call. You are told if nothing alerts them, or if pushes fail. To call a room, write @all in it",
 			Run:      runCall,
 			Complete: completeNickAndText,
 		},

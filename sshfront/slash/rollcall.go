@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/record"
 )
 
@@ -14,22 +16,30 @@ func runRollcall(c Call) Outcome {
 	if n := len(words); n > 0 && call.UnmarshalText([]byte(words[n-1])) == nil {
 		words = words[:n-1]
 	}
-	name := cmp.Or(c.Place, c.Room)
-	switch {
-	case len(words) > 1:
+	if len(words) > 1 {
 		return refuseWithUsage(c)
-	case len(words) == 1:
-		name = words[0]
-	case c.PartnerNick != "":
-		return c.refusef("A DM has no calls. For a call in a room: /rollcall #ROOM")
 	}
-	actor, err := c.ResolveJoinedRoom(name)
-	if err != nil {
-		return c.errorOutcome(err)
-	}
-	roll, err := actor.Roll(id.Event(call))
+	roll, err := findRoll(c, words, id.Event(call))
 	if err != nil {
 		return c.errorOutcome(err)
 	}
 	return answer(c.staleStateWarning() + roll.Text(c.Lang, c.formatTime))
+}
+
+// findRoll returns the roll for at most one room and an ID, which may be zero.
+func findRoll(c Call, rooms []string, call id.Event) (chat.Roll, error) {
+	actor := c.Actor
+	actor.Place = cmp.Or(c.Place, c.Room)
+	namesPlace := c.Kind == clientkind.Bot || c.Kind == clientkind.Bridge // Their requests have a field for it.
+	switch {
+	case len(rooms) > 0:
+		named, err := c.ResolveJoinedRoom(rooms[0])
+		if err != nil {
+			return chat.Roll{}, err
+		}
+		return named.Roll(call)
+	case call.IsZero() && !namesPlace:
+		return actor.RollInAnyRoom()
+	}
+	return actor.Roll(call)
 }

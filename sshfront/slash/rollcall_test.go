@@ -27,7 +27,8 @@ func TestRollcallTakesRoomAndID(t *testing.T) {
 	w.wantAnswer("alice", "/rollcall "+callID, roll)
 
 	w.mustRunAndApply("alice", "/join #inc-db")
-	w.wantRefusal("alice", "/rollcall", "No call was found in #inc-db. For a call in another room: /rollcall #ROOM")
+	w.wantAnswer("alice", "/rollcall", roll)
+	w.wantRefusal("alice", "/rollcall #inc-db", "No call was found in #inc-db. For a call in another room: /rollcall #ROOM")
 	for _, args := range []string{"#ops", "OPS", "＃ops", "#ops " + callID} {
 		w.wantAnswer("alice", "/rollcall "+args, roll)
 	}
@@ -44,12 +45,16 @@ func (w *testCluster) callInDM(with string) Call {
 	return c
 }
 
-func TestRollcallInDMNeedsRoom(t *testing.T) {
-	w, _ := newCalledCluster(t)
-	for line, refused := range map[string]bool{"/rollcall": true, "/rollcall #ops": false} {
+func TestRollcallInDMNeedsRoomOrOwnCall(t *testing.T) {
+	w, callID := newCalledCluster(t)
+	for line, refused := range map[string]bool{"/rollcall": false, "/rollcall #ops": false, "/rollcall " + callID: true} {
 		if out := Parse(line).Run(w.callInDM("bob")); out.Refused != refused {
 			t.Errorf("%s gets %q", line, out.Answer)
 		}
+	}
+	w.mustApplyAsUser("alice", fsm.Part{Room: "#ops"}.By)
+	if out := Parse("/rollcall").Run(w.callInDM("bob")); out.Answer != "A DM has no roll call. For a call in a room: /rollcall #ROOM" {
+		t.Errorf("after she has left the room, /rollcall gets %q", out.Answer)
 	}
 }
 

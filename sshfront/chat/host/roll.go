@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/pushstate"
 )
 
 // A wait computes the whole roll again and again, because a deletion can take an answer back. The pause grows with the
@@ -20,6 +21,9 @@ const (
 
 // maxCallLag is how long a node waits to apply a call that was sent through another node.
 const maxCallLag = 2 * time.Second
+
+// pushPoll is how often WatchPushes asks for the state of pushes. The question is cheap, unlike a roll.
+const pushPoll = 500 * time.Millisecond
 
 // AwaitRoll returns the roll of a call in the actor's room as soon as all have answered, or else after the timeout. It
 // returns an error if the roll is refused or ctx ends. Any goroutine may call it.
@@ -41,6 +45,19 @@ func AwaitRoll(ctx context.Context, a chat.Actor, call id.Event, timeout time.Du
 		pause += rand.N(pause / 2) // so that waits which began together do not all compute at once
 		if !sleepOrWake(ctx, min(pause, maxRollPause, left), nil) {
 			return chat.Roll{}, context.Cause(ctx)
+		}
+	}
+}
+
+// WatchPushes calls warn each time that pushes become worse than the actor has been told, until the timeout passes or ctx
+// ends. That happens at most twice: when they become limited, and when they begin to fail. Any goroutine may call it.
+func WatchPushes(ctx context.Context, a chat.Actor, told pushstate.State, timeout time.Duration, warn func(pushstate.State)) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for told != pushstate.Failing && sleepOrWake(ctx, pushPoll, nil) {
+		if now := a.PushState(); now.IsTrouble() && now != told {
+			told = now
+			warn(now)
 		}
 	}
 }

@@ -198,7 +198,7 @@ func TestCallOfEmptyRoomSaysSo(t *testing.T) {
 		f.RunCommand("send alone @all").AssertExited(0, `^moniker: This called nobody, because no other person is in #alone\.$`)
 		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
 		f.Cluster.AdvanceAndRenew(61 * id.Second)
-		f.RunCommand("send alone @all").AssertExited(0, `in #alone\. Nothing alerts these, so phone them: bob, carol\. .*rollcall alone$`)
+		f.RunCommand("send alone @all").AssertExited(0, `in #alone\. moniker: This call does not ring bob, carol\. .*rollcall alone$`)
 	})
 }
 
@@ -217,7 +217,7 @@ func TestAuthorLearnsWhyCallIsNotAllowed(t *testing.T) {
 	})
 }
 
-func TestCallerIsToldAtMost20Names(t *testing.T) {
+func TestCallerOnPublicServerIsToldAtMost20Names(t *testing.T) {
 	fronttest.WithFixture(t, func(f *fronttest.Fixture) {
 		for i := range 21 {
 			f.JoinRoom(fmt.Sprintf("user%c", 'a'+i), "ops")

@@ -54,6 +54,9 @@ const (
 	Valid
 )
 
+// GetsPushes reports whether a phone can be subscribed to a topic in this state.
+func (s State) GetsPushes() bool { return s == Valid || s == Exposed }
+
 // StateOf returns the state of a user's topic on a node. server is the URL of the node's ntfy server. If it is empty,
 // no topic is Foreign, because the user can get no better one there.
 func StateOf(prefs profile.Row, server string) State {
@@ -73,6 +76,5 @@ func StateOf(prefs profile.Row, server string) State {
 // HasPush reports whether a user counts as having push on a node. server is the URL of the node's ntfy server. If it is
 // empty, no user has push.
 func HasPush(prefs profile.Row, server string) bool {
-	state := StateOf(prefs, server)
-	return server != "" && (state == Valid || state == Exposed)
+	return server != "" && StateOf(prefs, server).GetsPushes()
 }

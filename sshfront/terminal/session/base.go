@@ -59,6 +59,8 @@ type base struct {
 	view     view
 	selector messageSelector
 
+	callWatches callWatches
+
 	id                  id.Session  // the cluster session under which the queued lines were typed
 	outage              host.Outage // the outage that the user has been notified of
 	requestedNick       string      // the nickname in the most recent claim

@@ -25,7 +25,7 @@
 //	keyboard.go    turns bytes into keys and lines; paste.go splits a long paste
 //	script.go      handles clients with a pty that end their lines with line feeds
 //	runner.go      sends messages and runs commands, one at a time
-//	roll.go        prints the roll of the user's own call
+//	roll.go        follows the user's own call, and prints its roll or that pushes fail
 //	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick
 //	suspension.go  detaches an unresponsive client, and reattaches it later
 //	codes.go       redeems a code that adds the key to another user

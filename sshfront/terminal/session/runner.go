@@ -301,7 +301,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	case ok:
 		if p.line.Posts() && a.Event.After(r.selector.sent) {
 			r.selector.sent, r.sentHere = a.Event, a.Event
-			r.scheduleRollOfOwnCall(p.Change, a.Event)
+			r.watchOwnCall(p.Change, a.Event)
 		}
 		r.handleAccepted(p)
 	case a.Code == fsm.InUse && p.line.Parts(): // The user has become the last member in the meantime. Rerun /part to warn them.

@@ -59,6 +59,10 @@ const AliceAddress = "192.0.2.7"
 
 // NewFixture creates a Fixture and starts its server. The caller must run in virtual time.
 func NewFixture(t *testing.T, iface Interface) *Fixture {
+	return newConfiguredFixture(t, iface, func(*sshfront.Config) {})
+}
+
+func newConfiguredFixture(t *testing.T, iface Interface, configure func(*sshfront.Config)) *Fixture {
 	s := &Fixture{T: t, Interface: iface, Cluster: fakecluster.NewLagging(t), network: fake.Listen(), Signer: testkey.Signer("alice")}
 	s.Cluster.AdvanceAndRenew(id.Second) // the state treats time zero as "never"
 	bob, _ := s.Attach("bob")
@@ -74,6 +78,7 @@ func NewFixture(t *testing.T, iface Interface) *Fixture {
 			<-ctx.Done()
 			return 0
 		}
+		configure(c)
 	}).Srv
 	return s
 }
@@ -336,8 +341,13 @@ func (f *Fixture) IsArchived(text string) bool {
 
 // WithFixture runs f with a new Fixture, in virtual time.
 func WithFixture(t *testing.T, f func(*Fixture)) {
+	WithConfiguredFixture(t, func(*sshfront.Config) {}, f)
+}
+
+// WithConfiguredFixture runs a parallel test in virtual time, with a Fixture whose server has an edited configuration.
+func WithConfiguredFixture(t *testing.T, configure func(*sshfront.Config), f func(*Fixture)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { f(NewFixture(t, InterfaceByName("terminal"))) })
+	synctest.Test(t, func(t *testing.T) { f(newConfiguredFixture(t, InterfaceByName("terminal"), configure)) })
 }
 
 // CommitReadPositions commits the read positions of all seats, and returns alice's resulting position in a room.

@@ -69,7 +69,7 @@ func TestChangeOfPushServerMatchesGoldenScreen(t *testing.T) {
 		})
 		alice := logInAsPerson(after, "alice", width, height)
 		enter(alice, "@all the database is down")
-		alice.WaitForText("phone them: bob, heidi.")
+		alice.WaitForText("them: bob, heidi.") // the line wraps after "so phone"
 
 		bob := logInAsPerson(after, "bob", width, height)
 		enter(bob, "/set colour off", "/set push", "/notify test")
