@@ -94,9 +94,27 @@ func (r *rollBench) callAndAnswer() error {
 		if i < r.members-r.authors() {
 			text += text
 		}
-		_, err := r.send(userName(i), "--lines lobby", text)
-		return err
+		return r.logInAndPost(userName(i), text)
 	})
+}
+
+// logInAndPost pipes lines to a session without a terminal. The send command would not answer a call.
+func (r *rollBench) logInAndPost(name, lines string) error {
+	client, err := dial(r.clientAddr(rollNode), name, nil)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	defer time.AfterFunc(defaultTimeout, func() { client.Close() }).Stop()
+	s, err := client.NewSession()
+	if err != nil {
+		return err
+	}
+	s.Stdin = strings.NewReader(lines)
+	if err := s.Shell(); err != nil {
+		return err
+	}
+	return s.Wait()
 }
 
 // send pipes text to the send command on a new connection, and returns the command's output.

@@ -39,7 +39,6 @@ func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 	for _, user := range []string{"alice", "gina", "kim"} {
 		old.mustExec(user, "join inc-db")
 	}
-	old.mustExec("jon", "join builds")
 	_, bob := startChat(t, released, "bob", follower, leader)
 	hugo := openTerminalSession(t, leader, "hugo")
 
@@ -52,7 +51,7 @@ func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 	for _, n := range []*node{leader, follower, current} {
 		openTerminalSession(t, n, "ines").close() // a reconnect loop
 	}
-	old.mustExec("jon", "send builds the nightly build is green")
+	old.mustExec("jon", "send lobby the nightly build is green")
 	old.sendLines("alice", "/msg kim are you awake?")
 	asker.mustExec("alice", "send inc-db who is there") // After a write, the node has applied all earlier entries.
 	checkMissing := func(command, want string) {
@@ -69,14 +68,14 @@ func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 	hugo.awaitOutput("looking")
 	old.sendLines("dave", "on my way")
 	old.sendLines("erin", "/react alice eyes")
-	old.mustExec("frank", "join inc-db")
-	old.mustExec("gina", "send inc-db the replica is fine")
+	old.sendLines("frank", "/join #inc-db")
+	old.sendLines("gina", "/join #inc-db", "the replica is fine")
 	asker.sendLines("alice", "/join #lobby", "who else is there", "/rollcall").
 		Want(t, 0, "5 of 11 have answered alice's call", "Missing: bob, hugo, ines, jon, kim, lena.")
 	checkMissing("rollcall --json lobby "+call, `"answered":["carol","dave","erin","frank","gina"],"missing":["bob","hugo","ines","jon","kim","lena"]}`)
 
 	for user := range strings.FieldsSeq("bob hugo ines jon kim lena") {
-		old.mustExec(user, "send lobby sorry I am late")
+		old.sendLines(user, "/join #lobby", "sorry I am late")
 	}
 	asker.mustExec("alice", "rollcall --wait 1m lobby "+call).Want(t, 0, "11 of 11 have answered")
 }
@@ -123,7 +122,7 @@ func TestBotOfReleaseStillGetsRollcall(t *testing.T) {
 			d.mustExec("alice", "history lobby").Want(t, 0, "alice: asked in the room")
 			d.mustExec("alice", "history @standup").Want(t, 0, "alice: asked in private")
 			d.mustExec("alice", "send lobby @all the bot is here")
-			d.mustExec("bob", "send lobby here")
+			d.sendLines("bob", "here")
 			d.mustExec("alice", "rollcall lobby").Want(t, 0, "1 of 1 have answered") // This command never yields.
 		})
 	}

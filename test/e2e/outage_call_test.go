@@ -61,7 +61,8 @@ func (d outageDay) sendAlert() {
 }
 
 // callMissingColleagues lets alice call four colleagues who have not answered the alert. hugo and erin ignore her, and
-// she gets the same answers for them as for frank and jon. Only frank's phone rings, a minute after the alert.
+// she gets the same answers for them as for frank and jon. Only frank's phone rings: at once, because the alert was a
+// bot's, and for her second call a minute later.
 func (d outageDay) callMissingColleagues(alice *terminal) {
 	alice.runStep(commandStep{"/rollcall", `(?s)have answered ci's call.*Missing: [^.]*frank.*/call NAME TEXT`})
 	answerFor := func(user string) string {
@@ -77,15 +78,20 @@ func (d outageDay) callMissingColleagues(alice *terminal) {
 			d.Errorf("want %q for both. For %s alice got\n%s\nand for %s\n%s", c.answer, c.ignores, ignored, c.listens, heard)
 		}
 	}
+	d.awaitCallOfFrank(1, "we need you")
 	alice.runStep(commandStep{"/call frank the database is down", `Called frank\.`})
-
-	rig.Eventually(d.T, time.Minute+waitTimeout, "frank's phone rings again", func() bool { return len(d.pushesTo("frank")) > 1 })
-	if p := d.pushesTo("frank")[1]; p.Priority != callPriority || !strings.Contains(p.Message, "the database is down") {
-		d.Errorf("frank got:\n%s", d.phones["frank"])
-	}
+	d.awaitCallOfFrank(2, "the database is down")
 	assertNever(d.T, 2*time.Second, "another phone gets a second push", func() bool {
 		return slices.ContainsFunc(d.colleagues(), func(user string) bool {
 			return user != "frank" && d.phones[user] != nil && len(d.pushesTo(user)) > 1
 		})
 	})
+}
+
+// awaitCallOfFrank waits for the push that follows a number of earlier pushes, and checks that it is a call with a text.
+func (d outageDay) awaitCallOfFrank(earlier int, text string) {
+	rig.Eventually(d.T, time.Minute+waitTimeout, "frank's phone rings again", func() bool { return len(d.pushesTo("frank")) > earlier })
+	if p := d.pushesTo("frank")[earlier]; p.Priority != callPriority || !strings.Contains(p.Message, text) {
+		d.Errorf("frank got:\n%s", d.phones["frank"])
+	}
 }

@@ -52,15 +52,16 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	d.answerDrill(run, 1, everybody)
 	d.checkDrillResult(run, exitOK, `^12 of 12 have answered drill's call of .* in #lobby\.\n$`)
 
-	t.Log("The call is too soon. All have answered the older call.")
+	t.Log("Calls are turned off. All have answered the older call.")
 	d.resetTestPushLimits()
+	d.mustRun("chat1", "moniker admin setting set here 0")
 	run = d.startDrill(script)
 	d.checkDrillResult(run, exitRefused, `^$`)
-	run.Err.Await(t, "That message called nobody")
+	run.Err.Await(t, "calls are turned off")
 
 	t.Log("The message is refused, so the script gets no ID.")
 	d.resetTestPushLimits()
-	d.mustRun("chat1", "moniker admin setting set here.interval 0; moniker admin mute add drill")
+	d.mustRun("chat1", "moniker admin setting set here 1; moniker admin mute add drill")
 	run = d.startDrill(script)
 	d.checkDrillResult(run, exitRefused, `^$`)
 	run.Err.Await(t, "--wait needs the ID")
@@ -140,7 +141,7 @@ func (d outageDay) answerDrill(run *rig.Process, calls int, users []string) {
 		if run.Ended() {
 			d.Fatalf("the drill has not waited for %s:\n%s%s", user, &run.Out, &run.Err)
 		}
-		d.runCommand(user, "chat3", "send lobby here").Want(d.T, exitOK)
+		d.typeLines(user, "chat3", "here")
 	}
 }
 

@@ -16,7 +16,6 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	d := prepareOutageDay(t, "chat2", "chat3")
 	d.installCard("laptop")
 	d.typeLines("gina", "chat2", "/join #inc-db")
-	d.typeLines("jon", "chat2", "/join #builds")
 	for _, user := range []string{"alice", "kim"} { // kim's earlier activity in both rooms is no answer.
 		d.typeLines(user, "chat2", "/join #inc-db", "all is well", "/join #lobby", "good night")
 	}
@@ -31,7 +30,7 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	ines := d.startReconnectLoop("ines", bobsNode, otherNode)
 	alice := d.openTerminal("ssh", "alice", otherNode)
 	alice.sendLine("@all the database is down, go to #inc-db")
-	alice.waitFor("Called 10 members. Nothing alerts these, so phone them:", waitTimeout)
+	alice.waitFor("No phone rings, because pushes to the ntfy server fail. Phone them:", waitTimeout) // in the answer, or in the roll
 	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
 	for _, unattended := range []*terminal{bob, hugo, ines} {
 		unattended.waitFor("@all the database is down", waitTimeout)
@@ -44,7 +43,7 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	bob.waitForMatch(seen, `reconnected to chat\d`, waitTimeout)
 	ines.waitForMatch(0, `(?s)#lobby on `+otherNode+`.*#lobby ines>`, waitTimeout)
 	d.restartNode(bobsNode)
-	d.runCommand("jon", "chat3", "send builds the nightly build is green").Want(t, exitOK) // a cron job
+	d.runCommand("jon", "chat3", "send lobby the nightly build is green").Want(t, exitOK) // a cron job
 	d.typeLines("alice", otherNode, "/msg kim are you awake?").Want(t, exitOK, "[to kim]")
 	d.checkRollOnEveryNode(nil, strings.Fields("bob carol dave erin frank gina hugo ines jon kim lena"))
 
@@ -52,7 +51,7 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	d.typeLines("dave", "chat2", "on my way")
 	d.answerFromIRC("erin", "looking")
 	d.typeLines("frank", "chat3", "/join #inc-db")
-	d.runCommand("gina", "chat1", "send inc-db the replica is fine").Want(t, exitOK)
+	d.typeLines("gina", "chat1", "/join #inc-db", "the replica is fine")
 	alice.waitForMessage("erin", "looking", waitTimeout)
 	d.checkRollOnEveryNode(strings.Fields("carol dave erin frank gina"), strings.Fields("bob hugo ines jon kim lena"))
 	alice.runStep(commandStep{"/rollcall", `(?s)5 of 11 have answered alice's call.*Missing: bob, hugo, ines, jon, kim, lena\.`})

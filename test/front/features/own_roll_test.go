@@ -50,7 +50,6 @@ func TestTerminalPrintsRollAfterTwoMinutesInAnyRoom(t *testing.T) {
 		second := f.Open(fronttest.InterfaceByName("terminal"), f.MustDial(), "ops")
 		f.Post("bob", "ops", "coming")
 		f.ApplyAsUser("bob", fsm.Post{Room: "#spare", Text: "coming"})
-		alice.Do(fronttest.CanPost, "@all this one is too soon")
 		alice.Do(fronttest.CanJoin, "inc-db")
 		alice.Input("half a line")
 		f.Wait(105 * time.Second)
@@ -62,6 +61,29 @@ func TestTerminalPrintsRollAfterTwoMinutesInAnyRoom(t *testing.T) {
 		f.AssertEqual("rolls at her other terminal", countRolls(second), 0)
 		alice.Do(fronttest.CanPost, " and its end")
 		f.AssertEqual("the draft", f.TextsPostedByAlice("inc-db"), []string{"half a line and its end"})
+	})
+}
+
+func TestLaterCallOfSameRoomTakesOverRoll(t *testing.T) {
+	withOwnCall(t, "terminal", func(f *fronttest.Fixture, alice *fronttest.Client) {
+		f.Post("bob", "ops", "coming")
+		alice.Do(fronttest.CanPost, "@all db3 is down too")
+		f.Post("carol", "ops", "coming")
+		f.Wait(3 * time.Minute)
+		f.AssertEqual("rolls", countRolls(alice), 1)
+		alice.AssertShown(`Missing: bob\.`)
+	})
+}
+
+func TestRefusedCallLeavesRollOfEarlierCall(t *testing.T) {
+	withOwnCall(t, "terminal", func(f *fronttest.Fixture, alice *fronttest.Client) {
+		f.ApplyAsUser("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
+		f.ApplyAdmin(fronttest.SettingCommand(setting.Allowlist, 0))
+		f.Post("bob", "ops", "coming")
+		alice.Do(fronttest.CanPost, "@all this one is too soon")
+		f.Wait(3 * time.Minute)
+		f.AssertEqual("rolls", countRolls(alice), 1)
+		alice.AssertShown(`called a short time ago.*Missing: carol\.`)
 	})
 }
 

@@ -21,6 +21,10 @@ type modelUser struct {
 	bot      bool
 	banned   bool
 	ignores  map[*modelUser]bool
+
+	asleep bool      // the user is logged out or idle, and only a job uses the account
+	seen   time.Time // the last login, logout or key
+	online bool      // the user has a session that is not idle
 }
 
 // modelRoom is the model's record of a room. A room that reopens under the same name is a new modelRoom.
@@ -35,7 +39,7 @@ type modelRoom struct {
 	muted        map[*modelUser]bool
 	banned       map[*modelUser]bool
 	invitedBy    map[*modelUser]*modelUser
-	nextCall     map[bool]time.Time // when the next call is allowed; the key is true for bots
+	nextCall     map[bool]time.Time // when a public server allows the next call; the key is true for bots
 }
 
 type deedKind string
@@ -61,6 +65,7 @@ type deed struct {
 
 	target *deed // the message that a reaction or an edit is about
 	emoji  string
+	to     *modelUser // the recipient of a DM
 
 	id         id.Event // this field and the following ones describe a message
 	time       time.Time
@@ -185,7 +190,7 @@ func (m *rollModel) isOnRoll(u *modelUser, call *deed) (bool, string) {
 
 // isAnswer reports whether a deed answers a call, and names the rule that decides it.
 func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
-	counts, rule := classifyDeed(d, call)
+	counts, rule := classifyDeed(d, call, asker)
 	switch {
 	case !counts:
 		return false, rule
@@ -193,6 +198,9 @@ func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
 		return false, "acted before the call"
 	case d.undoneBy != "":
 		return false, "undone by " + d.undoneBy
+	case !d.who.online && d.who.seen.Before(call.time):
+		return false, "only a job has acted"
+	case d.kind == deedDM:
 	case !d.room.members[asker] && d.room.private:
 		return false, "asker is not in the private room"
 	case d.kind == deedMessage && d.room.keepsNothing:
@@ -214,10 +222,15 @@ func (m *rollModel) wasMemberBefore(d *deed, r *modelRoom) bool {
 }
 
 // classifyDeed reports whether a deed is of a kind and in a room that can answer a call, and names the rule.
-func classifyDeed(d, call *deed) (bool, string) {
+func classifyDeed(d, call *deed, asker *modelUser) (bool, string) {
 	switch d.kind {
-	case deedLogin, deedDM:
+	case deedLogin:
 		return false, string(d.kind)
+	case deedDM:
+		if d.to == asker && d.who != asker {
+			return true, "DM to the asker"
+		}
+		return false, "DM to another user"
 	case deedReaction:
 		if d.target == call {
 			return true, "reaction"
@@ -304,13 +317,14 @@ func (m *rollModel) isIncomplete(call *deed) (may, must bool) {
 	return may, must
 }
 
-// visibleTo returns a copy of the model without the private rooms that a user is not in, and without their deeds.
+// visibleTo returns a copy of the model without the private rooms that a user is not in, without their deeds, and
+// without the DMs to others.
 func (m *rollModel) visibleTo(u *modelUser) *rollModel {
 	isHidden := func(r *modelRoom) bool { return r.private && !r.members[u] }
 	visible := *m
 	visible.rooms = maps.Clone(m.rooms)
 	maps.DeleteFunc(visible.rooms, func(_ string, r *modelRoom) bool { return isHidden(r) })
-	visible.deeds = m.findDeeds(func(d *deed) bool { return d.room != nil && !isHidden(d.room) })
+	visible.deeds = m.findDeeds(func(d *deed) bool { return d.to == u || d.room != nil && !isHidden(d.room) })
 	return &visible
 }
 

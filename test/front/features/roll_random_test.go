@@ -77,9 +77,11 @@ var rollCases = []string{
 	"answered: reaction, call not in memory", "answered: message in the call's room, answer not in memory",
 	"answered: message in a named room, answer not in memory", "answered: message in a named room, has left it",
 	"answered: message in a named room, asker is not in it", "answered: join of a named room, asker is not in it",
+	"answered: DM to the asker", "answered: asleep now, but present since the call",
 	"answered: before a rename", "answered: in a room that an edit named", "answered: join after an earlier part",
 
-	"missing: login", "missing: read", "missing: DM", "missing: acted before the call", "missing: edit of an older message",
+	"missing: login", "missing: read", "missing: acted before the call", "missing: edit of an older message",
+	"missing: DM to another user", "missing: only a job has acted",
 	"missing: reaction to another message", "missing: join of the call's open room",
 	"missing: automatic join of the lobby", "missing: automatic join of a default room",
 	"missing: join that may have been automatic",
@@ -211,7 +213,9 @@ func (s *rollScenario) checkRoll(asker *modelUser, call, given *deed) {
 		s.checkRollText(result.out, answered, missing)
 	case given == nil && s.oneIn(20):
 		s.covered["roll: slash command"]++
-		s.checkRollText(s.enterLine(asker, "/rollcall "+call.room.name), answered, missing)
+		text := s.enterLine(asker, "/rollcall "+call.room.name)
+		answered, missing = visible.roll(call, asker) // After this login, the deeds of the asker's job count.
+		s.checkRollText(text, answered, missing)
 	}
 }
 
@@ -238,7 +242,7 @@ func (s *rollScenario) countCases(asker *modelUser, call *deed) {
 	answered, missing := s.roll(call, asker)
 	countIf(len(missing) == 0 && len(answered) > 0, "roll: all have answered")
 	countIf(asker != call.who, "roll: asker is not the caller")
-	countIf(s.cluster.WallTime().Before(call.room.nextCall[asker.bot]), "roll: a call would be too soon")
+	countIf(!s.allowlist && s.cluster.WallTime().Before(call.room.nextCall[asker.bot]), "roll: a call would be too soon")
 	countIf(call.room.readOnly && !asker.operator, "roll: moderator of a read-only room")
 	for _, u := range s.users {
 		listed, rule := s.isOnRoll(u, call)
@@ -262,9 +266,13 @@ func (s *rollScenario) countCases(asker *modelUser, call *deed) {
 			countIf(asker.ignores[u], rule+", ignored by the asker")
 			countIf(!s.isInMemory(call), rule+", call not in memory")
 			countIf(d.kind == deedMessage && !s.isInMemory(d), rule+", answer not in memory")
+			countIf(u.renamed > d.number, "answered: before a rename")
+			countIf(u.asleep, "answered: asleep now, but present since the call")
+			if d.kind == deedDM {
+				continue
+			}
 			countIf(!d.room.members[u], rule+", has left it")
 			countIf(!d.room.members[asker], rule+", asker is not in it")
-			countIf(u.renamed > d.number, "answered: before a rename")
 			countIf(d.room != call.room && !slices.Contains(call.firstNames, d.room.name), "answered: in a room that an edit named")
 			countIf(d.kind == deedJoin && len(parts) > 0, "answered: join after an earlier part")
 		}

@@ -125,7 +125,8 @@ func (s *rollScenario) doRandomAction() {
 		{2, func() { s.reopenRoom(r) }},
 		{4, func() { s.logInAgain(user) }},
 		{3, func() { s.read(member, r) }},
-		{3, func() { s.sendDM(user) }},
+		{8, func() { s.sendDM(user) }},
+		{10, func() { s.fallAsleep(user) }},
 		{8, func() { s.toggleIgnore(member, user) }},
 		{5, func() { s.rename(user) }},
 		{2, func() { s.toggleBot(s.pickMarked(user, func(u *modelUser) bool { return u.bot })) }},
@@ -222,8 +223,13 @@ type userCommand interface {
 	By(id.Session, id.Token) fsm.Command
 }
 
-// applyAs logs a user in if necessary, and commits a command on their behalf.
+// applyAs commits a command on behalf of a user. A job does that for a user who is asleep, and others log in if necessary.
 func (s *rollScenario) applyAs(u *modelUser, c userCommand) (id.Event, bool) {
+	if u.asleep && s.mayLogIn(u) {
+		session := s.attach(u, fsm.ForCommand)
+		defer s.mustApply(fsm.Detach{Session: session, How: fsm.Finished})
+		return s.apply(u.key+"'s job", c.By(session, s.cluster.NickStatus(u.nick).Token))
+	}
 	if !s.logIn(u) {
 		return id.Event{}, false
 	}
@@ -254,16 +260,41 @@ func (s *rollScenario) advance(d time.Duration) {
 	s.cluster.AdvanceAndRenew(id.Duration(d.Microseconds()))
 }
 
-// logIn gives a user a session unless they have one. It returns false if they may not log in.
+// logIn wakes a user, and gives them a session unless they have one. It returns false if they may not log in.
 func (s *rollScenario) logIn(u *modelUser) bool {
-	if _, online := s.sessions[u]; online || !s.mayLogIn(u) {
-		return online
+	switch session, has := s.sessions[u]; {
+	case has && u.asleep:
+		s.mustApply(fsm.SetIdle{Session: session})
+	case has:
+	case !s.mayLogIn(u):
+		return false
+	default:
+		s.sessions[u] = s.attach(u, fsm.ForUser)
+		s.record(deed{kind: deedLogin, who: u})
 	}
+	u.known, u.online, u.asleep = true, true, false
+	return true
+}
+
+// fallAsleep leaves a user's account to a job. The user logs out, or leaves an idle terminal.
+func (s *rollScenario) fallAsleep(u *modelUser) {
+	if u.asleep || !s.logIn(u) {
+		return
+	}
+	if s.oneIn(2) {
+		s.logOut(u)
+	} else {
+		s.mustApply(fsm.SetIdle{Session: s.sessions[u], Idle: true})
+	}
+	u.online, u.asleep = false, true
+	u.seen = s.cluster.WallTime()
+}
+
+// attach opens a session, which puts a user who is in no room into the first rooms.
+func (s *rollScenario) attach(u *modelUser, purpose fsm.Purpose) id.Session {
 	s.cluster.N2.LastSession++
-	s.sessions[u] = id.Session{Incarnation: s.cluster.N2.Inc, Number: s.cluster.N2.LastSession}
-	s.mustApply(fsm.Attach{Session: s.sessions[u], Identity: u.identity(), Nick: fake.Name(u.nick)})
-	u.known = true
-	s.record(deed{kind: deedLogin, who: u})
+	session := id.Session{Incarnation: s.cluster.N2.Inc, Number: s.cluster.N2.LastSession}
+	s.mustApply(fsm.Attach{Session: session, Identity: u.identity(), Nick: fake.Name(u.nick), For: purpose})
 	if s.isInNoRoom(u) {
 		for _, name := range rollRooms {
 			if r := s.rooms[name]; name == lobbyName || r != nil && r.isDefault && !r.banned[u] {
@@ -271,13 +302,15 @@ func (s *rollScenario) logIn(u *modelUser) bool {
 			}
 		}
 	}
-	return true
+	return session
 }
 
 func (s *rollScenario) logOut(u *modelUser) {
 	if session, online := s.sessions[u]; online {
 		s.mustApply(fsm.Detach{Session: session})
 		delete(s.sessions, u)
+		u.online = false
+		u.seen = s.cluster.WallTime()
 	}
 	if client := s.clients[u]; client != nil {
 		client.Close()
@@ -383,7 +416,7 @@ func (s *rollScenario) callFrom(u *modelUser, r *modelRoom) {
 		s.advance(time.Minute)
 	}
 	message := s.post(u, r, fsm.Call|fsm.Here)
-	if message == nil || s.whyNoCall(u, r) != "" || message.time.Before(r.nextCall[u.bot]) {
+	if message == nil || s.whyNoCall(u, r) != "" || !s.allowlist && message.time.Before(r.nextCall[u.bot]) {
 		return
 	}
 	message.isCall = true
@@ -475,7 +508,7 @@ func (s *rollScenario) read(u *modelUser, r *modelRoom) {
 
 func (s *rollScenario) sendDM(u *modelUser) {
 	if call := s.pickCall(); call != nil && s.isAccepted(u, fsm.Post{To: call.who.nick, Text: "coming"}) {
-		s.record(deed{kind: deedDM, who: u})
+		s.record(deed{kind: deedDM, who: u, to: call.who})
 	}
 }
 
@@ -516,8 +549,10 @@ func (s *rollScenario) admit(u *modelUser, toTeam bool) {
 
 func (s *rollScenario) toggleAccess(u *modelUser) {
 	switch {
+	case u.banned:
 	case !u.allowed:
 		s.admit(u, !s.oneIn(3))
+		s.logInAgain(u) // A sync that reserves a nickname counts as a login, and the model does not know if it was free.
 	case u.teamNick != "" && !u.operator:
 		s.logOut(u)
 		s.mustApply(fsm.LeaveTeam{Who: u.identity()})
@@ -549,7 +584,7 @@ func (s *rollScenario) erase(u *modelUser) {
 	if !s.applyAdmin(fsm.ForgetUser{Who: u.identity()}) {
 		return
 	}
-	s.undo("an erasure", func(d *deed) bool { return d.who == u })
+	s.undo("an erasure", func(d *deed) bool { return d.who == u || d.to == u })
 	for _, r := range s.rooms {
 		s.recordDeparture(u, r, "an erasure")
 		for invited, by := range r.invitedBy {
@@ -683,5 +718,6 @@ func (s *rollScenario) enterLine(u *modelUser, line string) string {
 	session.Type(line + "\n")
 	session.In.Close()
 	session.WaitExit()
+	u.seen = s.cluster.WallTime()
 	return session.Out.String() + session.Err.String()
 }
