@@ -25,6 +25,7 @@ type persistentOption struct {
 	given    *string // points to the option's field in Config; if that field is empty, the saved value is used
 	saved    *string // points to the field in the saved record
 	literal  *string // for a secret, points to the field in Config that holds the secret itself; otherwise nil
+	savedOff *bool   // points to the field in the saved record that tells "off" from a missing option; nil if they mean the same
 	usage    string
 	check    func(flag, value string) error // validates the value; if nil, any value is accepted
 	optional bool                           // the value "off" clears the option
@@ -59,15 +60,15 @@ func persistentOptions(c *Config, r *datadir.Record) []persistentOption {
 			usage: "addresses or networks of load balancers, which must send a PROXY header (v1 or v2); \"off\" clears it"},
 		{flag: "metrics", given: &c.Metrics, saved: &r.Metrics, check: checkAddress, optional: true,
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; \"off\" clears it"},
-		{flag: "push", given: &c.Push, saved: &r.Push, check: checkPushURL, optional: true,
-			usage: "URL of the ntfy server that pushes unread mentions to users' phones, the same on all nodes; \"off\" clears it"},
+		{flag: "push", given: &c.Push, saved: &r.Push, savedOff: &r.PushOff, check: checkPushURL, optional: true,
+			usage: "URL of the ntfy server that pushes calls and unread mentions to users' phones, the same on all nodes; \"off\" says that this node is not meant to push"},
 		{flag: "push-token", given: &c.PushToken, saved: &r.PushToken, literal: &c.PushTokenText, check: pushToken.check, optional: true,
 			usage: "@FILE with an access token for the server of --push, or put the token itself in MONIKER_PUSH_TOKEN; \"off\" clears it"},
 		{flag: "log-format", given: &c.LogFormat, saved: &r.LogFormat, check: checkLogFormat,
 			usage: "format of the log: text (the default) or json"},
 		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
 			usage: "lowest severity to log: debug, info (the default), warn or error"},
-		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, optional: true, backups: true,
+		{flag: "backup-dir", given: &c.BackupDir, saved: &r.BackupDir, savedOff: &r.BackupsOff, optional: true, backups: true,
 			usage: "existing directory for scheduled backups, local or shared by the nodes; \"off\" stops the backups"},
 		{flag: "backup-every", given: &c.BackupEvery, saved: &r.BackupEvery, check: checkBackupIntervalFlag,
 			usage: "create a backup when the newest in --backup-dir reaches this age (default " + defaultBackupEvery + ")"},
@@ -133,6 +134,9 @@ func (c Config) ApplyOptions(r datadir.Record) datadir.Record {
 		if o.isSecret() {
 			*o.given = secretToSave(*o.given, *o.literal)
 		}
+		if o.savedOff != nil && *o.given != "" {
+			*o.savedOff = *o.given == offValue
+		}
 		*o.saved = cmp.Or(*o.given, *o.saved)
 		if o.optional && *o.saved == offValue {
 			*o.saved = ""
@@ -140,9 +144,6 @@ func (c Config) ApplyOptions(r datadir.Record) datadir.Record {
 		if abs, err := filepath.Abs(*o.saved); o.backups && *o.saved != "" && err == nil { // the next start may have a different working directory
 			*o.saved = abs
 		}
-	}
-	if c.BackupDir != "" {
-		r.BackupsOff = c.BackupDir == offValue
 	}
 	r.Push = strings.TrimRight(r.Push, "/")
 	if r.LogFormat == "text" {
@@ -155,8 +156,11 @@ func (c Config) ApplyOptions(r datadir.Record) datadir.Record {
 func CommandLine(dir string, r datadir.Record) string {
 	line := "moniker serve --dir " + cli.QuoteArg(dir)
 	for _, o := range persistentOptions(new(Config), &r) {
-		if *o.saved != "" && !o.hidden {
+		switch {
+		case *o.saved != "" && !o.hidden:
 			line += " --" + o.flag + " " + cli.QuoteArg(*o.saved)
+		case o.savedOff != nil && *o.savedOff:
+			line += " --" + o.flag + " " + offValue
 		}
 	}
 	return line

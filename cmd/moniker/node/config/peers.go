@@ -50,8 +50,10 @@ func (c Config) recordWithPeersDefaults(prev datadir.Record) datadir.Record {
 	r := prev
 	for _, o := range persistentOptions(new(Config), &r) {
 		*o.saved = ""
+		if o.savedOff != nil {
+			*o.savedOff = false
+		}
 	}
-	r.BackupsOff = false
 	r = c.ApplyOptions(r)
 	r.Name = cmp.Or(r.Name, prev.Name, NodeNameFromHost(HostName()))
 	r.SSH = cmp.Or(r.SSH, defaultSSH)

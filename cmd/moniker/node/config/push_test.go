@@ -39,6 +39,33 @@ func TestPushURLIsSavedWithoutFinalSlash(t *testing.T) {
 	}
 }
 
+func TestPushOffIsSavedUntilAnotherChoice(t *testing.T) {
+	single := Config{Dir: t.TempDir(), Name: "n1", Init: true}
+	member := single
+	member.Init, member.Peers, member.SecretText = false, "a:1,b:1,c:1", "a secret"
+	var saved datadir.Record
+	for i, start := range []struct {
+		config  Config
+		given   string
+		wantOff bool
+	}{
+		{single, "", false},
+		{single, offValue, true},
+		{single, "", true},
+		{single, testPushURL, false},
+		{member, offValue, true},
+		{member, "", false}, // a start with --peers remembers nothing
+	} {
+		start.config.Push = start.given
+		r, err := start.config.Merge(saved, true)
+		line := CommandLine("data", r)
+		if err != nil || r.PushOff != start.wantOff || strings.Contains(line, " --push off") != start.wantOff {
+			t.Fatalf("start %d has PushOff %t and the command %q: %v", i, r.PushOff, line, err)
+		}
+		saved = r
+	}
+}
+
 func TestInvalidPushURLIsRefusedAndNotShown(t *testing.T) {
 	for reason, all := range map[string][]string{
 		"is not a valid": {"hidden", "ntfy://host/hidden", "https:hidden", "https://:80", "http://host:hidden", "http://host:99999", "http://a,hidden", "https://me:hidden/@host"},

@@ -75,6 +75,7 @@ type Further struct {
 	ProxyFrom string `json:"proxy_from,omitempty"`
 
 	Push      string `json:"push,omitempty"`       // URL of the ntfy server, without a final slash; empty disables pushes
+	PushOff   bool   `json:"push_off,omitempty"`   // --push was "off", so the lack of a server does not degrade the cluster
 	PushToken string `json:"push_token,omitempty"` // location of the access token in the form @FILE; never the token itself
 }
 
