@@ -19,6 +19,7 @@ const (
 	exitRefused  = 1
 	exitUsage    = 2
 	exitNoLeader = 3
+	exitDegraded = 6
 )
 
 const (
@@ -159,7 +160,7 @@ func checkStatus(t *testing.T, d *demoCluster) {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)
 	}
 	checkJSONFields(t, "["+strings.TrimSpace(d.runAdmin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level",
-		"held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
+		"held_back_by", "leader", "nodes", "nodes_healthy", "possible_feature_level", "quorum", "slow", "term")
 	assertMatches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
 		`NODE  VOTER  STATE +APPLIED  SESSIONS  SSH +RELEASE\n`+
 		`n1 +yes +(up|leader) +[\d,]+ +\d+  127\.0\.0\.1:\d+  \S.*\nn2 .*\nn3 .*\narchive \d+ messages?, [\d.]+ MB\ncluster id [0-9a-f]{16}\nfeature level \d+\n$`)

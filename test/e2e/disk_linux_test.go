@@ -72,7 +72,7 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 	if long.Race {
 		t.Skip("the race detector makes megabytes of messages slow, and test/sim has the same refusals")
 	}
-	const exitDegraded, kept = 6, 100
+	const kept = 100
 	rig.RequireTools(t, "cp", "du", "fallocate")
 	d := startDemo(t)
 	d.mustAdmin(t, "setting", "set", "rate.lines", "600000")

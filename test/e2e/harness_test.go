@@ -384,6 +384,7 @@ type (
 		OtherClusterAddresses any        `json:"other_cluster_addresses"`
 		Slow                  any        `json:"slow"`
 		Degraded              bool       `json:"degraded"`
+		NodesHealthy          bool       `json:"nodes_healthy"`
 		RefusesMessages       bool       `json:"refuses_messages"`
 		WaitsForLeader        string     `json:"waits_for_leader"`
 	}

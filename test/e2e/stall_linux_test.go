@@ -141,7 +141,6 @@ func (c *freezableCluster) page(t *testing.T, n *rig.Node, path string) string {
 }
 
 func TestFrozenLeaderDelaysOtherNodesOnlyBriefly(t *testing.T) {
-	const exitDegraded = 6
 	c := startFreezableCluster(t, 3)
 	stalled, healthy := c.all[0], c.all[1]
 	alice, bob := c.connect(t, "alice", stalled, program, "chat"), c.connect(t, "bob", healthy, "ssh")

@@ -35,7 +35,7 @@ func TestStatusOutput(t *testing.T) {
 	expectExactOutput(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
 		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
 		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
-		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true,"nodes_healthy":false}`+"\n", "")
 }
 
 func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
@@ -35,9 +36,14 @@ type statusJSON struct {
 	UpgradeBlockers []string         `json:"held_back_by"`           // nodes that support a lower feature level than some other node
 	Bottleneck      *bottleneckJSON  `json:"slow"`                   // the bottleneck if the cluster is slow; otherwise null
 
-	Degraded bool `json:"degraded"` // true if quorum is lost, logins are suspended, the data is not converted yet, backups fail, or any voter is unhealthy (not serving, lagging, low on disk, or with an incomplete or failing archive)
-
-	OnlyBackupsFail bool `json:"only_backups_fail,omitempty"` // the cluster is degraded for no other reason than failing backups
+	// Degraded is true unless the nodes are healthy, and neither backups nor pushes fail.
+	Degraded bool `json:"degraded"`
+	// OnlyBackupsFail is true if the cluster is degraded although its nodes are healthy. That includes failing pushes,
+	// because the script that upgrades 0.8.0 reads this field. It is deprecated in favor of NodesHealthy.
+	OnlyBackupsFail bool `json:"only_backups_fail,omitempty"`
+	// NodesHealthy is true if a node may be restarted: there is a quorum, logins are not suspended, the data is
+	// converted, and every voter serves, is not behind, and has disk space and a complete archive that it can write.
+	NodesHealthy bool `json:"nodes_healthy"`
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore
@@ -96,6 +102,7 @@ type nodeStatusJSON struct {
 	Archive *archiveJSON `json:"archive,omitempty"` // omitted if the node is unreachable or has no archive yet
 
 	BackupFailure backupFailureJSON `json:"backup_failure,omitzero"` // omitted unless the node's scheduled backups fail
+	PushFailure   pushFailureJSON   `json:"push_failure,omitzero"`   // omitted unless the node is a voter whose pushes fail or are limited
 }
 
 type archiveJSON struct {
@@ -166,7 +173,7 @@ func (c *call) statusCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
 	cmd.Flags().BoolVar(&strict, "strict", false,
-		"like --check, but also exit with 6 if logins are suspended or backups fail, or if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
+		"like --check, but also exit with 6 if logins are suspended, backups or pushes fail, or if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
@@ -176,7 +183,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
-		formatBackupFailures(s)+formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
+		formatBackupFailures(s)+formatPushFailures(s)+formatPusher(s)+formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	if suspended {
 		fmt.Fprintln(c.Stdout, suspensionNotice)
@@ -196,8 +203,8 @@ func (c *call) unconvertedError(s cluster.Status) error {
 	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + problem + ".", Do: strings.TrimSpace(admissionLine(s))}
 }
 
-// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy and no backups
-// fail.
+// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy, and neither
+// backups nor pushes fail.
 func degradedError(s cluster.Status) error {
 	var problems []string
 	for _, n := range s.Degraded() {
@@ -218,8 +225,8 @@ func degradedError(s cluster.Status) error {
 			problems = append(problems, "the archive of "+n.Name+" "+archivetext.DescribeProblem(*n.Archive))
 		}
 	}
-	if failing := strings.Join(nodesWithFailingBackups(s), ", "); failing != "" {
-		problem := "backups fail on " + failing
+	if failing := failingServices(s); len(failing) > 0 {
+		problem := strings.Join(failing, ", and ")
 		if len(problems) == 0 {
 			problem = "only " + problem
 		}
@@ -229,6 +236,23 @@ func degradedError(s cluster.Status) error {
 		return nil
 	}
 	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(problems, ", ") + ".", Do: degradedHint(s)}
+}
+
+// failingServices describes the failures that degrade the cluster, but leave its nodes healthy.
+func failingServices(s cluster.Status) (failing []string) {
+	for _, f := range []struct {
+		what  string
+		nodes []string
+	}{
+		{"backups fail", nodesWithFailingBackups(s)},
+		{"pushes fail", votersWithPushState(s, pushstate.Failing)},
+		{"pushes are limited", votersWithPushState(s, pushstate.Limited)},
+	} {
+		if len(f.nodes) > 0 {
+			failing = append(failing, f.what+" on "+strings.Join(f.nodes, ", "))
+		}
+	}
+	return failing
 }
 
 // degradedHint returns the advice that `status --strict` prints for a degraded cluster.
@@ -288,13 +312,13 @@ func lostVotersBlockingQuorum(s cluster.Status) (gone []string) {
 
 func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 	possible, _, behind := s.Levels()
-	unhealthy := !s.Quorum || s.Level < fsm.Oldest || suspended || len(s.Degraded()) > 0
-	backupsFail := len(nodesWithFailingBackups(s)) > 0
+	healthy := s.Quorum && s.Level >= fsm.Oldest && !suspended && len(s.Degraded()) == 0
+	degraded := !healthy || len(failingServices(s)) > 0
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: unhealthy || backupsFail, OnlyBackupsFail: backupsFail && !unhealthy, RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
+		Degraded: degraded, NodesHealthy: healthy, OnlyBackupsFail: degraded && healthy, RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {
@@ -319,6 +343,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 			Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
+			PushFailure:   pushFailureJSON(pushFailure(n)),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

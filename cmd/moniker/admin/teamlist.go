@@ -164,7 +164,7 @@ func (c *call) warnOfUselessPush(members []teamMemberJSON) {
 		fmt.Fprintf(c.Stderr, "These have a push address for an ntfy server that %s does not use: %s.\n"+
 			"  Check that all nodes have the same --push. Then each must type /set push on.\n", c.config.Self, strings.Join(foreign, ", "))
 	case c.config.PushURL == "" && slices.ContainsFunc(members, func(m teamMemberJSON) bool { return m.Push != profile.Off }):
-		fmt.Fprintf(c.Stderr, "%s has no --push, so no member gets a push while it is the leader.\n", c.config.Self)
+		fmt.Fprintf(c.Stderr, "%s has no --push, so it counts every member as without push.\n", c.config.Self)
 	}
 }
 

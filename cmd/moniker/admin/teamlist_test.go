@@ -67,7 +67,7 @@ func TestTeamListCountsOnlyPushThatThisNodeCanSend(t *testing.T) {
 			"ann   now         on    key\nben   now         %-6skey\ndan   now         on    key\n"+
 			"3 members. Without push: %d. Locked out if single sign-on fails: 0.\n", ben, withoutPush)
 	}
-	expectExactOutput(t, f.run(0, "team list"), 0, table("on", 3), "n1 has no --push, so no member gets a push while it is the leader.\n")
+	expectExactOutput(t, f.run(0, "team list"), 0, table("on", 3), "n1 has no --push, so it counts every member as without push.\n")
 
 	f.pushURL = server
 	expectExactOutput(t, f.run(0, "team list"), 0, table("off", 1), "These have a push address for an ntfy server that n1 does not use: ben.\n"+

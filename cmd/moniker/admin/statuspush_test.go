@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/chat/pushstate"
+)
+
+func pushReport(state pushstate.State, cause string) cluster.PushReport {
+	return cluster.PushReport{State: string(state), Cause: cause}
+}
+
+func TestStatusSaysWhetherPhonesRing(t *testing.T) {
+	const (
+		standIn = " stands in for the leader, and sends the pushes.\n"
+		silent  = "No phone rings, because the leader cannot push and no voter can stand in.\n"
+		late    = "Phones may ring late or not at all.\n"
+	)
+	working, off, unknown := pushReport(pushstate.Working, ""), pushReport(pushstate.Off, ""), cluster.PushReport{}
+	failing, limited := pushReport(pushstate.Failing, "HTTP 401."), pushReport(pushstate.Limited, "HTTP 429")
+	for _, c := range []struct {
+		name       string
+		n1, n2, n3 cluster.PushReport // n1 leads
+		lines      string
+		problem    string // empty if the cluster is not degraded
+	}{
+		{"all work", working, working, working, "", ""},
+		{"push is not set up", off, off, off, "", ""},
+		{"the leader has push off", off, off, working, "n3" + standIn, ""},
+		{"a follower fails", working, failing, working, "Pushes fail on n2: HTTP 401.\n", "pushes fail on n2"},
+		{"the leader has no report", unknown, failing, working, "Pushes fail on n2: HTTP 401.\n", "pushes fail on n2"},
+		{"the leader fails", failing, working, working, "Pushes fail on n1: HTTP 401.\nn2" + standIn, "pushes fail on n1"},
+		{"the leader is limited", limited, working, working, "Pushes are limited on n1: HTTP 429.\n" + late, "pushes are limited on n1"},
+		{
+			"no voter can stand in", failing, unknown, failing,
+			"Pushes fail on n1: HTTP 401.\nPushes fail on n3: HTTP 401.\n" + silent, "pushes fail on n1, n3",
+		},
+		{
+			"the stand-in is limited", failing, limited, working,
+			"Pushes fail on n1: HTTP 401.\nPushes are limited on n2: HTTP 429.\nn2" + standIn + late,
+			"pushes fail on n1, and pushes are limited on n2",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newClusterLedByFirstNode(t)
+			want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
+			f.status.Nodes[0].Push, f.status.Nodes[1].Push, f.status.Nodes[2].Push = c.n1, c.n2, c.n3
+			expectExactOutput(t, f.run(0, "status --check"), cli.Done, want, "")
+			if c.problem == "" {
+				expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
+				expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":false,"nodes_healthy":true`)
+				return
+			}
+			expectExactOutput(t, f.run(0, "status --strict"), cli.Degraded, want, "moniker: the cluster is degraded: only "+c.problem+".\n"+
+				"  All voters are healthy, so this need not delay a restart or an upgrade.\n")
+			expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"only_backups_fail":true,"nodes_healthy":true`)
+		})
+	}
+}
+
+func newClusterLedByFirstNode(t *testing.T) *fakeCluster {
+	f := newClusterWithArchives(t)
+	f.status.Leader = "n1"
+	for i := range f.status.Nodes {
+		f.status.Nodes[i].Leader = i == 0
+	}
+	return f
+}
+
+func TestStatusJSONHasPushFailuresOfVotersOnly(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	f.status.Nodes[0].Push = pushReport(pushstate.Working, "")
+	f.status.Nodes[2].Push = pushReport(pushstate.Failing, "no --push")
+	f.status.Nodes[2].Voter = false
+	if got := f.run(0, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "push_failure") {
+		t.Errorf("%+v", got)
+	}
+	f.status.Nodes[1].Push = pushReport(pushstate.Limited, "HTTP 429")
+	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"push_failure":{"state":"limited","cause":"HTTP 429"}`)
+}
+
+func TestOnlyServingVoterIsNamedAsStandIn(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "no answer")
+	f.status.Nodes[1].Push, f.status.Nodes[1].NotServing = pushReport(pushstate.Working, ""), "read-only"
+	f.status.Nodes[2].Push, f.status.Nodes[2].Voter = pushReport(pushstate.Working, ""), false
+	expectOutputContains(t, f.run(0, "status"), cli.Done, "Pushes fail on n1: no answer.\nNo phone rings")
+}
+
+func TestFailingPushesHideNoOtherProblem(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "no answer")
+	f.status.Nodes[1].BackupFailure.Cause = "no space"
+	f.status.Nodes[2].Reachable = false
+	const want = "degraded: n3 is unreachable, backups fail on n2, and pushes fail on n1.\n  The chat continues. Bring all voters back"
+	if got := f.run(0, "status --strict"); !strings.Contains(got.err, want) {
+		t.Errorf("want %q, got %+v", want, got)
+	}
+	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":false`)
+}
+
+func TestCauseOfPushFailureCannotControlTheTerminal(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "a\x1b[2Jb")
+	if got := f.run(0, "status").out; strings.Contains(got, "\x1b") {
+		t.Errorf("%q", got)
+	}
+}
