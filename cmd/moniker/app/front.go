@@ -26,13 +26,14 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 	if err != nil {
 		return nil, err
 	}
+	pushReports := frontadapter.PushReports(n)
 	server, err := sshfront.New(sshfront.Config{
 		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: resources.ClientMemoryBudget(),
 		OpenFiles: resources.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: host.Config{
 			NodeName: p.record.Name, Cluster: frontadapter.Cluster(n), Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
-			PushURL: p.record.Push, PushToken: p.pushToken, PushTransport: p.pushTransport, PushReports: frontadapter.PushReports(n),
+			PushURL: p.record.Push, PushOff: p.record.PushOff, PushToken: p.pushToken, PushTransport: p.pushTransport, PushReports: pushReports,
 			Health: func() host.Health { return frontadapter.Health(n) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
@@ -40,7 +41,8 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 	if err == nil {
 		p.metrics.Add(func() []monitor.Metric {
 			counts := server.Counts()
-			return append(monitor.SSHMetrics(counts), monitor.PushMetrics(counts, p.record.Push != "")...)
+			own := pushReports.OfVoters()[p.record.Name] // a non-voter has no report here, because it need not push
+			return slices.Concat(monitor.SSHMetrics(counts), monitor.PushMetrics(counts, p.record.Push != ""), monitor.PushStateMetrics(own.State))
 		})
 	}
 	return server, err

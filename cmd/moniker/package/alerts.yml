@@ -263,15 +263,14 @@ groups:
           description: moniker admin status and the node's log show why.
           runbook: backup.md#back-up
 
-      # A failed push is retried about once a minute. The short window ignores one 429 in five minutes, which is
-      # normal at ntfy's rate limit. The sum continues across a failover.
+      # A single 429 counts as a limit for five minutes, and raises no alert.
       - alert: MonikerPushesFail
-        expr: sum by (job, namespace, cluster) (increase(moniker_push_failures_total[3m])) > 0
+        expr: moniker_push_failing + moniker_push_limited > 0
         for: 8m
         labels: {severity: warning}
         annotations:
-          summary: Pushes from {{ or $labels.cluster $labels.namespace $labels.job }} to the ntfy server keep failing.
-          description: The leader's log shows why. Check the ntfy server, --push and --push-token.
+          summary: The node at {{ $labels.instance }} cannot push, or the ntfy server keeps limiting its pushes.
+          description: moniker admin status shows why, and whether phones still ring.
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerPushesDropped
@@ -279,17 +278,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Users of {{ or $labels.cluster $labels.namespace $labels.job }} have missed pushes, which could not be sent within 15 minutes.
-          description: The leader's log shows why. If the ntfy server limits the rate, exempt the nodes from its limit.
-          runbook: troubleshooting.md#what-to-do-when
-
-      - alert: MonikerPushMissing
-        expr: moniker_push_enabled == 0 and on (job, namespace, cluster) moniker_push_enabled == 1
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The node at {{ $labels.instance }} lacks --push, so nothing is pushed while it is the leader.
-          description: Start it with the same --push and --push-token as the other nodes.
+          summary: A node of {{ or $labels.cluster $labels.namespace $labels.job }} has dropped pushes that it could not send within 15 minutes.
+          description: Users have missed them, unless another voter stood in. If the ntfy server limits the rate, exempt the nodes from its limit.
           runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerClientsOverBudget

@@ -466,16 +466,18 @@ tests:
         expr: *firing
         exp_samples: []
 
-  - name: ntfy is dead for a across a failover, limits the rate of b, and is down for four minutes for c
+  - name: one voter of a cannot push for 16 minutes, and ntfy is down for four minutes for c
     interval: 1m
     input_series:
       - {series: 'up{job="moniker", instance="n1"}', values: 1x40}
       - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x40}
-      - {series: 'moniker_push_failures_total{job="moniker", cluster="a", instance="a1"}', values: 0+1x6 stale}
-      - {series: 'moniker_push_failures_total{job="moniker", cluster="a", instance="a2"}', values: 0x7 1+1x6 7x25}
-      - {series: 'moniker_push_dropped_total{job="moniker", cluster="a", instance="a2"}', values: 0x14 1x25}
-      - {series: 'moniker_push_failures_total{job="moniker", cluster="b", instance="b1"}', values: 0 1x4 2x4 3x4 4x4 5x4 6x4 7x4}
-      - {series: 'moniker_push_failures_total{job="moniker", cluster="c", instance="c1"}', values: 0 4+1x3 7x35}
+      - {series: 'moniker_push_failing{job="moniker", cluster="a", instance="a1"}', values: 0 1x15 0x25}
+      - {series: 'moniker_push_limited{job="moniker", cluster="a", instance="a1"}', values: 0x40}
+      - {series: 'moniker_push_dropped_total{job="moniker", cluster="a", instance="a1"}', values: 0x15 1x25}
+      - {series: 'moniker_push_failing{job="moniker", cluster="a", instance="a2"}', values: 0x40}
+      - {series: 'moniker_push_limited{job="moniker", cluster="a", instance="a2"}', values: 0x40}
+      - {series: 'moniker_push_failing{job="moniker", cluster="c", instance="c1"}', values: 0 1x3 0x35}
+      - {series: 'moniker_push_limited{job="moniker", cluster="c", instance="c1"}', values: 0x40}
       - {series: 'moniker_push_dropped_total{job="moniker", cluster="c", instance="c1"}', values: 3x40}
     promql_expr_test:
       - eval_time: 6m
@@ -484,27 +486,26 @@ tests:
       - eval_time: 11m
         expr: *firing
         exp_samples:
-          - {labels: '{alertname="MonikerPushesFail", cluster="a"}', value: 1}
+          - {labels: '{alertname="MonikerPushesFail", cluster="a", instance="a1"}', value: 1}
       - eval_time: 21m
         expr: *firing
         exp_samples:
           - {labels: '{alertname="MonikerPushesDropped", cluster="a"}', value: 1}
-      - eval_time: 32m
+      - eval_time: 33m
         expr: *firing
         exp_samples: []
 
-  - name: a node of a lacks --push, the nodes of b get it one at a time, and c does not push
+  - name: ntfy keeps limiting a, and answers b once with 429
     interval: 1m
     input_series:
-      - {series: 'up{job="moniker", instance="n1"}', values: 1x20}
-      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x20}
-      - {series: 'moniker_push_enabled{job="moniker", cluster="a", instance="a1"}', values: 1x20}
-      - {series: 'moniker_push_enabled{job="moniker", cluster="a", instance="a2"}', values: 0x20}
-      - {series: 'moniker_push_enabled{job="moniker", cluster="b", instance="b1"}', values: 0x5 1x14}
-      - {series: 'moniker_push_enabled{job="moniker", cluster="b", instance="b2"}', values: 0x16 1x3}
-      - {series: 'moniker_push_enabled{job="moniker", cluster="c", instance="c1"}', values: 0x20}
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x40}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x40}
+      - {series: 'moniker_push_failing{job="moniker", cluster="a", instance="a1"}', values: 0x40}
+      - {series: 'moniker_push_limited{job="moniker", cluster="a", instance="a1"}', values: 0 1x39}
+      - {series: 'moniker_push_failing{job="moniker", cluster="b", instance="b1"}', values: 0x40}
+      - {series: 'moniker_push_limited{job="moniker", cluster="b", instance="b1"}', values: 0x3 1x5 0x30}
     promql_expr_test:
-      - eval_time: 16m
+      - eval_time: 9m
         expr: *firing
         exp_samples:
-          - {labels: '{alertname="MonikerPushMissing", cluster="a", instance="a2"}', value: 1}
+          - {labels: '{alertname="MonikerPushesFail", cluster="a", instance="a1"}', value: 1}

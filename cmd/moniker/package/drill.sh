@@ -11,7 +11,7 @@ caller=
 
 as_drill() { ssh -T -o ConnectTimeout=10 -l drill "$@"; }
 
-# Only the leader pushes, and any node may lead on the day of an outage.
+# Any node may be the one that pushes on the day of an outage.
 for node; do
   if echo /notify test | as_drill "$node" >/dev/null; then
     caller=${caller:-$node}

@@ -7,6 +7,7 @@ import (
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/pushstate"
 )
 
 // AddNodeMetrics registers the metrics of a node, its archive and its data directory.
@@ -99,24 +100,17 @@ func nodeMetrics(c cluster.Counts) []Metric {
 func archiveMetrics(a cluster.ArchiveReport) []Metric {
 	queue := gauge("moniker_archive_queue_ratio", "how full the archive's write queue is, from 0 to 1", int64(a.Queued)*10)
 	queue.Milli = true
-	waiting := gauge("moniker_archive_waiting", "1 while a gap or hole cannot be backfilled yet, as when a node is down", 0)
-	if a.Waits != "" && a.Seeking() {
-		waiting.Value = 1
-	}
-	failing := gauge("moniker_archive_failing", "1 while the archive cannot be written", 0)
-	if a.Trouble != "" {
-		failing.Value = 1
-	}
 	return []Metric{
 		gauge("moniker_archive_messages", "messages in this node's archive", a.Messages),
 		gauge("moniker_archive_bytes", "size of the archive on the disk", a.FileBytes),
 		gauge("moniker_archive_gaps", "log ranges missing from the archive, which hide older messages", int64(len(a.Gaps))),
 		gauge("moniker_archive_holes", "log ranges in which the archive lacks damaged messages", int64(len(a.Holes))),
 		gauge("moniker_archive_unfillable_ranges", "gaps and holes that no node can backfill; they need an operator", int64(len(a.Unfillable))),
-		waiting,
+		boolGauge("moniker_archive_waiting", "1 while a gap or hole cannot be backfilled yet, as when a node is down", a.Waits != "" && a.Seeking()),
 		gauge("moniker_archive_lost_ranges", "log ranges whose loss was accepted", int64(len(a.Lost))),
 		gauge("moniker_archive_unindexed_messages", "messages not indexed yet, which slow down searches", a.Unindexed),
-		queue, failing,
+		queue,
+		boolGauge("moniker_archive_failing", "1 while the archive cannot be written", a.Trouble != ""),
 	}
 }
 
@@ -152,15 +146,19 @@ func SSHMetrics(c sshfront.Counts) []Metric {
 
 // PushMetrics returns the metrics of a node's pushes. enabled reports whether the node has --push.
 func PushMetrics(c sshfront.Counts, enabled bool) []Metric {
-	var on int64
-	if enabled {
-		on = 1
-	}
 	return []Metric{
-		gauge("moniker_push_enabled", "1 if this node has --push", on),
+		boolGauge("moniker_push_enabled", "1 if this node has --push", enabled),
 		counter("moniker_push_sent_total", "pushes that the ntfy server accepted, including users' tests", c.PushesSent),
 		counter("moniker_push_failures_total", "requests to the ntfy server that failed or were refused", c.PushesFailed),
 		counter("moniker_push_dropped_total", "unread messages that could not be pushed within 15 minutes, counted for each recipient", c.PushesDropped),
+	}
+}
+
+// PushStateMetrics returns the metrics that show whether a voter can push.
+func PushStateMetrics(s pushstate.State) []Metric {
+	return []Metric{
+		boolGauge("moniker_push_failing", "1 while this node is a voter and cannot push; 'admin status' shows why", s == pushstate.Failing),
+		boolGauge("moniker_push_limited", "1 while this node is a voter and the ntfy server limits its pushes", s == pushstate.Limited),
 	}
 }
 
@@ -179,6 +177,13 @@ func counter(name, help string, value int64) Metric {
 
 func secondsGauge(name, help string, milliseconds int64) Metric {
 	return Metric{Name: name, Help: help, Kind: Gauge, Value: milliseconds, Milli: true}
+}
+
+func boolGauge(name, help string, value bool) Metric {
+	if value {
+		return gauge(name, help, 1)
+	}
+	return gauge(name, help, 0)
 }
 
 func gauge(name, help string, value int64) Metric {

@@ -11,6 +11,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli/archivetext"
+	"moniker/cmd/moniker/node/frontadapter"
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
@@ -63,6 +64,9 @@ func statusView(s cluster.Status) pageView {
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
 		}
 		row.Archive, row.ArchiveIsUnwell = formatArchiveStatus(n.Archive), n.ArchiveIsUnwell()
+		if n.Voter { // the page omits the cause, which may name the ntfy server
+			row.Push = frontadapter.PushReport(n.Push).State
+		}
 		v.Nodes = append(v.Nodes, row)
 	}
 	v.Sessions = render.Thousands(int64(sessions))

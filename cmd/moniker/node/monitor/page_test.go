@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/memlog"
 )
 
@@ -102,6 +103,34 @@ func TestStatusPageShowsNodes(t *testing.T) {
 	}
 	if len(v.Nodes) != 2 || v.Nodes[0] != want[0] || v.Nodes[1] != want[1] || v.Up != 1 || v.Voters != 2 || v.Sessions != "2" {
 		t.Errorf("%+v", v)
+	}
+}
+
+func TestStatusPageAndMetricsShowVoterThatCannotPush(t *testing.T) {
+	for _, c := range []struct {
+		state        pushstate.State
+		cell, metric string
+	}{
+		{pushstate.Unknown, "<td>-</td>", ""},
+		{pushstate.Off, "<td>off</td>", ""},
+		{pushstate.Working, "<td>working</td>", ""},
+		{pushstate.Limited, `<td class="bad">limited</td>`, "moniker_push_limited"},
+		{pushstate.Failing, `<td class="bad">failing</td>`, "moniker_push_failing"},
+	} {
+		report := cluster.PushReport{State: string(c.state), Cause: "ntfy.example.org"}
+		_, page := getPage(t, func() pageView {
+			return statusView(cluster.Status{Nodes: []cluster.NodeStatus{
+				{Voter: true, Push: report, Release: "voter"}, {Push: report, Release: "non-voter"},
+			}})
+		})
+		if !strings.Contains(page, c.cell+"<td>voter<") || !strings.Contains(page, "<td>-</td><td>non-voter<") || strings.Contains(page, report.Cause) {
+			t.Errorf("%q: want %s for the voter only, and no cause:\n%s", c.state, c.cell, page)
+		}
+		for _, m := range PushStateMetrics(c.state) {
+			if (m.Value == 1) != (m.Name == c.metric) {
+				t.Errorf("%q: %s is %d", c.state, m.Name, m.Value)
+			}
+		}
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"moniker/sshfront/chat/pushstate"
 )
 
 // pageCacheTTL is how long a rendered page is reused, so that the rendering cost does not grow with the number of
@@ -39,6 +41,7 @@ type pageNodeRow struct {
 	Release           string
 	Archive           string // number of archived messages, or a description of the archive's problem
 	ArchiveIsUnwell   bool
+	Push              pushstate.State // unknown for a non-voter
 }
 
 // pageNickRow is a row in the table of nicknames.

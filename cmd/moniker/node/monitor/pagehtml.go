@@ -35,8 +35,8 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 {{if .LoginsSuspended}}<p class="bad">Logins are suspended after a restore. To see how to resume them: <code>moniker admin status</code></p>
 {{end}}<h2>Nodes</h2>
 <table>
-<tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th class="number">archive</th><th>release</th></tr>
-{{range .Nodes}}<tr><td>{{.Name}}</td><td{{if not .Up}} class="bad"{{end}}>{{.State}}</td><td>{{if .Voter}}yes{{else}}no{{end}}</td><td class="number">{{.Sessions}}</td><td class="number">{{.Applied}}</td><td class="number{{if .ArchiveIsUnwell}} bad{{end}}">{{or .Archive "-"}}</td><td>{{.Release}}</td></tr>
+<tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th class="number">archive</th><th>push</th><th>release</th></tr>
+{{range .Nodes}}<tr><td>{{.Name}}</td><td{{if not .Up}} class="bad"{{end}}>{{.State}}</td><td>{{if .Voter}}yes{{else}}no{{end}}</td><td class="number">{{.Sessions}}</td><td class="number">{{.Applied}}</td><td class="number{{if .ArchiveIsUnwell}} bad{{end}}">{{or .Archive "-"}}</td><td{{if .Push.IsTrouble}} class="bad"{{end}}>{{or .Push "-"}}</td><td>{{.Release}}</td></tr>
 {{end}}</table>
 <h2>Nicknames</h2>
 {{if .NamesHidden}}<p>Nicknames are private. An operator can show them here to every visitor of this page: <code>moniker admin setting set page.names 1</code></p>
