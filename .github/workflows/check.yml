@@ -29,11 +29,11 @@ jobs:
           fetch-depth: 0 # test/compat builds the earlier releases
           persist-credentials: false
       - run: chown root . # git refuses a checkout that belongs to another user
-      - name: Install ntfy from its makers, because the image has no micromamba
+      - name: Install the newest ntfy from its makers
         if: inputs.full
         run: |
-          curl -fsSL https://github.com/binwiederhier/ntfy/releases/download/v2.21.0/ntfy_2.21.0_linux_amd64.tar.gz |
-            tar -xz -C /usr/local/bin --strip-components 1 ntfy_2.21.0_linux_amd64/ntfy
+          curl -fsSL https://github.com/binwiederhier/ntfy/releases/download/v2.41.0/ntfy_2.41.0_linux_amd64.tar.gz |
+            tar -xz -C /usr/local/bin --strip-components 1 ntfy_2.41.0_linux_amd64/ntfy
       - run: .ci/run ${{ inputs.full && 'full' || '' }}
       - if: failure()
         uses: actions/upload-artifact@v7

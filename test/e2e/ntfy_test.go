@@ -180,9 +180,10 @@ func TestPushThroughNtfy(t *testing.T) {
 	assertNoSecret(t, readAllFiles(t, c.dir), c.token, madeUpPushToken)
 }
 
-// By default, ntfy refuses the 31st subscription from one address, and the 61st request.
+// By default, ntfy refuses the 31st subscription from one address, and the 61st request. Since its release 2.23, it also
+// refuses the 101st new topic, whether a phone subscribes to it or an exempt node pushes to it.
 func TestNtfyOfManualAcceptsSubscriptionsOfWholeOffice(t *testing.T) {
-	const phones = 100
+	const phones = 150
 	requireNtfy(t)
 	d := prepareDemo(t)
 	d.env = append(d.env, "NTFY_VISITOR_REQUEST_LIMIT_EXEMPT_HOSTS=127.0.0.2") // The phones have 127.0.0.1, and are not exempt as nodes are.
