@@ -40,7 +40,7 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 
 		t.Run("by the previous release", func(t *testing.T) {
 			requireReleaseBinaries(t)
-			push.pushes.Clear()
+			push.forget()
 			n := restoreClusterWithPush(t, buildPreviousRelease(t), newBackup, push)
 			checkRecordedUserData(t, r, n, n, n)
 		})

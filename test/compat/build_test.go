@@ -38,6 +38,14 @@ func buildPreviousRelease(t *testing.T) string {
 	return buildRelease(t, previousRelease())
 }
 
+// readReleasedFile returns a file of a release that has been built. path is relative to the top of the repository.
+func readReleasedFile(t *testing.T, r release, path string) string {
+	t.Helper()
+	text, err := exec.Command("git", "show", r.commit+":"+path).Output()
+	must(t, err)
+	return string(text)
+}
+
 // releasedProgram is a main package in the source of a release.
 type releasedProgram struct {
 	pkg    string

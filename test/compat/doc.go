@@ -76,6 +76,9 @@
 // bot that is built from the release. In rollback_test.go, the release opens the log, the votes and the witnessed
 // indexes of current nodes.
 //
+// The tests in upgrade_calls_test.go run the release's drill, webhook and upgrade script beside current nodes, also while
+// ntfy is down. They check which node of a mixed cluster pushes, and that `admin upgrade` ends the interval between calls.
+//
 // The tests in upgrade_access_test.go upgrade, roll back and raise a team with the retired and misfiled keys of 0.7.0,
 // a cluster with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every
 // key logs in, by itself and in a certificate. They also take the changelog's steps, and the manual's way back from a

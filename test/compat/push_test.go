@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"slices"
 	"sync"
 	"testing"
 
@@ -16,12 +17,16 @@ import (
 // pushServer stands in for an ntfy server.
 type pushServer struct {
 	url    string
-	pushes sync.Map // maps each topic to its last pushRequest
+	cutOff sync.Map // has the Authorization headers that get status 503
+
+	mu     sync.Mutex
+	pushes []pushRequest
 }
 
 type pushRequest struct {
 	Topic         string
 	Message       string
+	Priority      int
 	authorization string // the HTTP header
 }
 
@@ -43,11 +48,20 @@ func startPushServer(t *testing.T, addr string) *pushServer {
 
 func (p *pushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	push := pushRequest{authorization: r.Header.Get("Authorization")}
+	if _, isCutOff := p.cutOff.Load(push.authorization); isCutOff {
+		http.Error(w, "cut off", http.StatusServiceUnavailable)
+		return
+	}
+	if r.Method == http.MethodGet && r.URL.Path == "/v1/account" {
+		return
+	}
 	if r.Method != http.MethodPost || r.URL.Path != "/" || json.NewDecoder(r.Body).Decode(&push) != nil {
 		http.Error(w, "not a push", http.StatusBadRequest)
 		return
 	}
-	p.pushes.Store(push.Topic, push)
+	p.mu.Lock()
+	p.pushes = append(p.pushes, push)
+	p.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"id":"standin00001","time":1,"event":"message","topic":%q}`, push.Topic)
 }
@@ -55,12 +69,23 @@ func (p *pushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // await waits until a topic has received a push, and returns the last one.
 func (p *pushServer) await(t *testing.T, topic string) pushRequest {
 	t.Helper()
-	var push any
-	rig.Eventually(t, waitTimeout, "the topic "+topic+" gets a push", func() (ok bool) {
-		push, ok = p.pushes.Load(topic)
-		return ok
-	})
-	return push.(pushRequest)
+	rig.Eventually(t, waitTimeout, "the topic "+topic+" gets a push", func() bool { return len(p.received(topic)) > 0 })
+	all := p.received(topic)
+	return all[len(all)-1]
+}
+
+// received returns the pushes that a topic has received, the oldest first.
+func (p *pushServer) received(topic string) []pushRequest {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.pushes), func(push pushRequest) bool { return push.Topic != topic })
+}
+
+// forget discards the pushes that have been received.
+func (p *pushServer) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pushes = nil
 }
 
 // enablePush gives the node a push server of its own from its next start on.

@@ -1,0 +1,263 @@
+package compat
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/test/support/ports"
+	"moniker/test/support/rig"
+)
+
+const callPriority = 5 // ntfy's highest
+
+// teamWithPush is a cluster of three nodes, whose team has alice, bob, and the bots drill and alerts. All but alerts have
+// push on.
+type teamWithPush struct {
+	t      *testing.T
+	nodes  []*node
+	topics map[string]string // of each user
+}
+
+// pushTokenOf returns a token that tells a pushServer which node a request is from.
+func pushTokenOf(n *node) string { return "tk_" + n.Name }
+
+func authorizationOf(n *node) string { return "Bearer " + pushTokenOf(n) }
+
+// startTeamWithPush starts all nodes with the previous release.
+func startTeamWithPush(t *testing.T, ntfyURL string) teamWithPush {
+	c, base := teamWithPush{t: t, topics: map[string]string{}}, t.TempDir()
+	for _, name := range []string{"n1", "n2", "n3"} {
+		n := newNode(t, base, name)
+		n.env = []string{"MONIKER_PUSH=" + ntfyURL, "MONIKER_PUSH_TOKEN=" + pushTokenOf(n)}
+		c.nodes = append(c.nodes, n)
+	}
+	bootstrapCluster(t, buildPreviousRelease(t), c.nodes)
+	d := clusterDriver{t, c.nodes[0]}
+	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "bob", "drill", "alerts"))
+	d.runLocalAdmin("bot add drill")
+	d.runLocalAdmin("bot add alerts")
+	for _, user := range []string{"alice", "bob", "drill"} {
+		d.sendLines(user, "/set push on")
+		c.topics[user] = d.pushTopic(user)
+	}
+	return c
+}
+
+// restartWithCurrentBinary restarts a node, and waits until the command of the current manual lets an upgrade continue.
+func (c teamWithPush) restartWithCurrentBinary(n *node) {
+	n.shutDown(c.t)
+	n.start(c.t, program)
+	c.awaitUpgradeGate(currentUpgradeGate(c.t), true, c.nodes...)
+}
+
+// awaitStatus waits until the node's status has the text.
+func (n *node) awaitStatus(t *testing.T, text string) {
+	t.Helper()
+	var got rig.Result
+	if !rig.WaitUntil(waitTimeout, func() bool {
+		got = n.Admin(t, "status")
+		return strings.Contains(got.Out, text)
+	}) {
+		t.Fatalf("the status of %s lacks %q: %s", n.Name, text, got)
+	}
+}
+
+// findUpgradeGate returns the command of upgrade.md for which a script waits before it upgrades the next node.
+func findUpgradeGate(t *testing.T, page string) string {
+	t.Helper()
+	gate := regexp.MustCompile(`(?m)^moniker admin status --json \| jq .*$`).FindString(page)
+	if gate == "" {
+		t.Fatalf("the page has no such command:\n%s", page)
+	}
+	return gate
+}
+
+func currentUpgradeGate(t *testing.T) string {
+	page, err := os.ReadFile("../../docs/upgrade.md")
+	must(t, err)
+	return findUpgradeGate(t, string(page))
+}
+
+// awaitUpgradeGate waits until the command succeeds or fails on the machine of each node, as wanted.
+func (c teamWithPush) awaitUpgradeGate(gate string, wantOpen bool, nodes ...*node) {
+	c.t.Helper()
+	const moniker = `program=$1 dir=$2; moniker() { "$program" "$@" --dir "$dir"; }; `
+	for _, n := range nodes {
+		var got rig.Result
+		if !rig.WaitUntil(waitTimeout, func() bool {
+			got = runLocal(c.t.Context(), "sh", "-c", moniker+gate, "sh", n.Program, n.Dir)
+			return (got.Exit == 0) == wantOpen && got.Out != ""
+		}) {
+			c.t.Fatalf("%s\nanswers on %s with %s", gate, n.Name, got)
+		}
+	}
+}
+
+// checkUpgradeGates checks on every node that the commands of both manuals succeed, but not while the last node is down.
+func (c teamWithPush) checkUpgradeGates() {
+	gates := []string{findUpgradeGate(c.t, readReleasedFile(c.t, previousRelease(), "docs/upgrade.md")), currentUpgradeGate(c.t)}
+	for _, gate := range gates {
+		c.awaitUpgradeGate(gate, true, c.nodes...)
+	}
+	last := c.nodes[2]
+	last.shutDown(c.t)
+	for _, gate := range gates {
+		c.awaitUpgradeGate(gate, false, c.nodes[:2]...)
+	}
+	last.start(c.t, last.Program)
+	c.awaitUpgradeGate(gates[0], true, c.nodes...)
+}
+
+// countCalls returns the number of calls that a user has made in #lobby.
+func (c teamWithPush) countCalls(user string) (calls int) {
+	for line := range strings.Lines(clusterDriver{c.t, c.nodes[0]}.mustExec("alice", "history --json lobby").Out) {
+		if strings.Contains(line, `"call":true`) && strings.Contains(line, `"nick":"`+user+`"`) {
+			calls++
+		}
+	}
+	return calls
+}
+
+// holdReleasedDrill runs the drill.sh of the previous release's package with OpenSSH, and lets alice and bob answer.
+func (c teamWithPush) holdReleasedDrill() rig.Result {
+	t := c.t
+	const ssh = `ssh() { command ssh -F none -o IdentitiesOnly=yes -i "$KEYS/id_ed25519" -o UserKnownHostsFile="$KEYS/known_hosts" "$@"; }` + "\n"
+	args := []string{"-c", ssh + readReleasedFile(t, previousRelease(), "cmd/moniker/package/drill.sh"), "drill.sh"}
+	for _, n := range c.nodes {
+		args = append(args, "ssh://"+n.SSH)
+	}
+	before := c.countCalls("drill")
+	drill := startProcess(t, "sh", []string{"KEYS=" + filepath.Join(createClientHome(t, "drill", c.nodes), ".ssh")}, args...)
+	rig.Eventually(t, waitTimeout, "the drill calls", func() bool { return drill.Ended() || c.countCalls("drill") > before })
+	for _, user := range []string{"alice", "bob"} {
+		clusterDriver{t, c.nodes[0]}.sendLines(user, "here")
+	}
+	rig.Eventually(t, waitTimeout, "the drill ends", drill.Ended)
+	return rig.Result{Exit: drill.ExitCode(), Out: drill.Out.String(), Err: drill.Err.String()}
+}
+
+// checkWebhookCalls posts an alert that must become a call.
+func (c teamWithPush) checkWebhookCalls(webhook, text string) {
+	before := c.countCalls("alerts")
+	status, body, err := postAlert(webhook, "<!channel> "+text)
+	if err != nil || status != http.StatusOK {
+		c.t.Fatalf("the webhook answers %d: %s %v", status, body, err)
+	}
+	rig.Eventually(c.t, waitTimeout, "the alert calls", func() bool { return c.countCalls("alerts") == before+1 })
+}
+
+// The scripts run while one node is upgraded, and again when all are and the feature level is raised.
+func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) {
+	requireReleaseBinaries(t)
+	rig.RequireTools(t, "ssh", "jq")
+	t.Parallel()
+	t.Run("ntfy is up", func(t *testing.T) {
+		t.Parallel()
+		ntfy := startPushServer(t, ports.FreeAddr(t))
+		c := startTeamWithPush(t, ntfy.url)
+		c.upgradeWithReleasedScripts(func() {
+			c.holdReleasedDrill().Want(t, 0, "2 of 2 have answered")
+		})
+		if !slices.ContainsFunc(ntfy.received(c.topics["bob"]), func(p pushRequest) bool { return p.Priority == callPriority }) {
+			t.Error("the phone of bob has not rung")
+		}
+	})
+	t.Run("ntfy is down", func(t *testing.T) {
+		t.Parallel()
+		c := startTeamWithPush(t, "http://"+ports.FreeAddr(t))
+		c.upgradeWithReleasedScripts(func() {
+			drill := c.holdReleasedDrill().Want(t, 1)
+			if strings.Count(drill.Out, "the push test failed") != len(c.nodes) || !strings.Contains(drill.Out, "2 of 2 have answered") {
+				t.Errorf("the drill must name each node, and still call: %s", drill)
+			}
+			c.nodes[0].awaitStatus(t, "No phone rings")
+		})
+	})
+}
+
+// upgradeWithReleasedScripts upgrades the cluster in two phases. Each runs the webhook, checkDrill and the upgrade script.
+func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
+	t, first := c.t, c.nodes[0]
+	first.RetryAdmin(t, "setting", "set", "here.interval", "0") // At level 7, the webhook's call would block the drill's.
+	webhook := startWebhook(t, buildPreviousRelease(t), c.nodes...)
+	checkScripts := func(phase string) {
+		t.Log(phase)
+		makeLeader(t, first)
+		c.checkWebhookCalls(webhook, phase)
+		checkDrill()
+		c.checkUpgradeGates()
+	}
+	c.restartWithCurrentBinary(first)
+	checkScripts("one node is upgraded")
+	for _, n := range c.nodes { // The first node restarts too, because it takes only one test push a minute from the drill.
+		c.restartWithCurrentBinary(n)
+	}
+	first.RetryAdmin(t, "upgrade")
+	checkScripts("the feature level is raised")
+}
+
+func TestPreviousReleasePushesAsLeaderAndNeverStandsIn(t *testing.T) {
+	requireReleaseBinaries(t)
+	rig.RequireTools(t, "jq")
+	t.Parallel()
+	ntfy := startPushServer(t, ports.FreeAddr(t))
+	c := startTeamWithPush(t, ntfy.url)
+	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
+	checkPushedOnlyBy := func(n *node, user string) {
+		t.Helper()
+		ntfy.await(t, c.topics[user])
+		for _, push := range ntfy.received(c.topics[user]) {
+			if push.authorization != authorizationOf(n) || push.Priority != callPriority {
+				t.Errorf("want only a call from %s, and %s has got %+v", n.Name, user, push)
+			}
+		}
+	}
+
+	c.restartWithCurrentBinary(n3)
+	makeLeader(t, n1)
+	clusterDriver{t, n3}.mustExec("alice", "send --call @bob the release leads")
+	checkPushedOnlyBy(n1, "bob")
+	if got := n3.RetryAdmin(t, "status", "--strict"); strings.Contains(got, "stands in") {
+		t.Errorf("a node stands in for the release:\n%s", got)
+	}
+
+	ntfy.cutOff.Store(authorizationOf(n3), true)
+	makeLeader(t, n3)
+	clusterDriver{t, n1}.mustExec("bob", "send --call @alice the leader cannot push")
+	n3.awaitStatus(t, "No phone rings")
+
+	c.restartWithCurrentBinary(n2)
+	makeLeader(t, n3)
+	n3.awaitStatus(t, "n2 stands in for the leader")
+	checkPushedOnlyBy(n2, "alice")
+}
+
+func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {
+	requireReleaseBinaries(t)
+	rig.RequireTools(t, "jq")
+	t.Parallel()
+	c := startTeamWithPush(t, startPushServer(t, ports.FreeAddr(t)).url)
+	checkTwoCalls := func(room string, wantSecondExit int) {
+		t.Helper()
+		for _, caller := range []string{"alice", "alerts"} { // People and bots have separate intervals.
+			clusterDriver{t, c.nodes[0]}.mustExec(caller, "join "+room)
+			sshExec(t, c.nodes[0].SSH, caller, "send --call "+room+" the disk is almost full").Want(t, 0)
+			sshExec(t, c.nodes[1].SSH, caller, "send --call "+room+" the database is down").Want(t, wantSecondExit)
+		}
+	}
+	for _, n := range c.nodes {
+		c.restartWithCurrentBinary(n)
+		checkTwoCalls("after-"+n.Name, exitRefused)
+	}
+	c.nodes[0].RetryAdmin(t, "upgrade")
+	checkTwoCalls("lobby", 0)
+	awaitAllApplied(t, c.nodes[0])
+	if people, bots := c.countCalls("alice"), c.countCalls("alerts"); people != 2 || bots != 2 {
+		t.Errorf("#lobby has %d calls of the person and %d of the bot, want 2 each", people, bots)
+	}
+}
