@@ -9,16 +9,13 @@ import (
 	"net/http/httptest"
 	"sync"
 	"time"
-
-	"golang.org/x/crypto/ssh"
-
-	"moniker/test/support/rig"
 )
 
 const (
 	ntfyDelay      = 50 * time.Millisecond
 	callsInFlight  = 16
 	rateDuringCall = 25 // messages a second
+	callText       = "we need you"
 )
 
 // slowNtfy stands in for a distant ntfy server.
@@ -30,6 +27,9 @@ type slowNtfy struct {
 func startSlowNtfy(capacity int) *slowNtfy {
 	n := &slowNtfy{accepted: make(chan []byte, capacity)}
 	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost { // a node checks the server
+			return
+		}
 		body, _ := io.ReadAll(r.Body)
 		<-time.After(ntfyDelay)
 		_, _ = io.WriteString(w, pushAccepted)
@@ -41,13 +41,15 @@ func startSlowNtfy(capacity int) *slowNtfy {
 	return n
 }
 
-// await returns the set of the next different requests.
-func (n *slowNtfy) await(count int) (map[string]bool, error) {
+// await returns the set of the next different requests that contain the text.
+func (n *slowNtfy) await(count int, text string) (map[string]bool, error) {
 	bodies := map[string]bool{}
 	for len(bodies) < count {
 		select {
 		case body := <-n.accepted:
-			bodies[string(body)] = true
+			if bytes.Contains(body, []byte(text)) {
+				bodies[string(body)] = true
+			}
 		case <-time.After(defaultTimeout):
 			return nil, fmt.Errorf("%d pushes have arrived instead of %d", len(bodies), count)
 		}
@@ -70,7 +72,7 @@ func (n *slowNtfy) replay(bodies map[string]bool) (time.Duration, error) {
 			}
 		})
 	}
-	_, err := n.await(len(bodies))
+	_, err := n.await(len(bodies), callText)
 	return time.Since(began), err
 }
 
@@ -86,7 +88,11 @@ func measureCalls(b *bench) error {
 func measureCall(b *bench, g *processGroup, members int) error {
 	ntfy := startSlowNtfy(members)
 	defer ntfy.Close()
-	if err := startClusterWithSubscribers(g, ntfy.URL, members); err != nil {
+	others := []string{userName(members)} // the member whom measureDirectCall calls
+	for i := range speakers {
+		others = append(others, speakerName(i))
+	}
+	if err := startTeamWithPush(g, ntfy.URL, members, others...); err != nil {
 		return err
 	}
 	c, connected := newClientPool(), max(1, members/10)
@@ -100,13 +106,13 @@ func measureCall(b *bench, g *processGroup, members int) error {
 	}
 
 	began := time.Now()
-	if _, err := io.WriteString(c.speakers[0], "@all the database is down\n"); err != nil {
+	if _, err := io.WriteString(c.speakers[0], "@all "+callText+"\n"); err != nil {
 		return err
 	}
 	var bodies map[string]bool
 	var took time.Duration
 	during, err := c.postDuring(rateDuringCall, connected, func() (err error) {
-		bodies, err = ntfy.await(members)
+		bodies, err = ntfy.await(members, callText)
 		took = time.Since(began)
 		return err
 	})
@@ -123,22 +129,17 @@ func measureCall(b *bench, g *processGroup, members int) error {
 	return measureDirectCall(b, g, ntfy, c.speakers[0], members)
 }
 
-// measureDirectCall calls one more member, because a phone gets only one call a minute. It turns the allowlist on,
-// because /call rings nobody on an open server.
+// measureDirectCall calls one more member, because a phone gets only one call a minute.
 func measureDirectCall(b *bench, g *processGroup, ntfy *slowNtfy, caller io.Writer, members int) error {
 	callee := userName(members)
 	if err := addSubscribers(g, ntfy.URL, members, 1); err != nil {
 		return err
 	}
-	_, err := g.runAdmin("allow add " + ssh.FingerprintSHA256(rig.Key(callee).PublicKey()))
-	if err := errors.Join(err, g.applySettings("allowlist 1")); err != nil {
-		return err
-	}
 	began := time.Now()
-	if _, err := fmt.Fprintf(caller, "/call %s we need you\n", callee); err != nil {
+	if _, err := fmt.Fprintf(caller, "/call %s %s\n", callee, callText); err != nil {
 		return err
 	}
-	bodies, err := ntfy.await(1)
+	bodies, err := ntfy.await(1, callText)
 	if err != nil {
 		return err
 	}
@@ -148,13 +149,10 @@ func measureDirectCall(b *bench, g *processGroup, ntfy *slowNtfy, caller io.Writ
 	return err
 }
 
-// startClusterWithSubscribers starts three nodes whose lobby has offline members with push. The first speaker may call.
-func startClusterWithSubscribers(g *processGroup, ntfy string, members int) error {
-	if err := startMoniker(g, 3, nil, "--push", ntfy); err != nil {
-		return err
-	}
-	_, err := g.runAdmin("operator add " + ssh.FingerprintSHA256(rig.Key(speakerName(0)).PublicKey()))
-	if err := errors.Join(err, g.applySettings("registration.auto 1")); err != nil {
+// startTeamWithPush starts three nodes whose team has offline members with push. The others and callerNick are in the
+// team too, without push.
+func startTeamWithPush(g *processGroup, ntfy string, members int, others ...string) error {
+	if err := startClusterFromState(g, 3, newTeamBuilder(members, others...), "--push", ntfy); err != nil {
 		return err
 	}
 	return addSubscribers(g, ntfy, 0, members)

@@ -52,6 +52,11 @@
 // and its baseline is the same requests from a bare HTTP client, 16 at a time. The room has 25 messages a second.
 // The caller then rings one offline member with /call, on a quiet server.
 //
+// The scenario "alerts" has a team of half of -users, who are offline and have push, and the same stand-in. A bot calls
+// the lobby -users times with "send --call", as fast as one connection can. A person calls the lobby after the bot's first
+// or last call, and the time runs until that call is pushed to every member. The baseline has no bot's calls. Each of the
+// three measurements has a new cluster, because a phone gets only one call of a person a minute.
+//
 // # Roll call
 //
 // The scenario "rollcall" calls a team of -users members on three nodes, and then a team ten times as large. Nine in
@@ -108,6 +113,7 @@
 //	room.go        traffic in a large room and in a busy room, also at ten times the rate
 //	push.go        the large room with push off, and with an ntfy server that answers or hangs
 //	call.go        the pushes of an @all and of a /call
+//	alerts.go      a person's call during a storm of a bot's calls
 //	rollcall.go    the roll of a call, and the room while scripts wait for it
 //	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
@@ -173,7 +179,7 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
-		{"call", measureCalls}, {"rollcall", measureRollCalls}, {"far", measureFarClients},
+		{"call", measureCalls}, {"alerts", measureAlertStorms}, {"rollcall", measureRollCalls}, {"far", measureFarClients},
 		{"compare", measureComparison},
 	}
 }

@@ -55,7 +55,9 @@ func measurePush(b *bench) error {
 func (v pushVariant) measure(b *bench, g *processGroup) (cost trafficStats, err error) {
 	var requests atomic.Int64
 	ntfy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requests.Add(1)
+		if r.Method == http.MethodPost { // the nodes also check the server
+			requests.Add(1)
+		}
 		_, _ = io.Copy(io.Discard, r.Body) // net/http detects the client's timeout only after the body is read
 		if v.hangs {
 			<-r.Context().Done()

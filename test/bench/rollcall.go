@@ -241,14 +241,17 @@ func runCommand(client *ssh.Client, command, input string, timeout time.Duration
 	return out, nil
 }
 
-// newTeamBuilder returns a stateBuilder whose team has the caller and the given number of other members. All are in
-// the lobby, are offline, and may call.
-func newTeamBuilder(members int) *stateBuilder {
+// newTeamBuilder returns a stateBuilder whose team has the caller, the given number of numbered members, and the
+// others. All are in the lobby, are offline, and may call.
+func newTeamBuilder(members int, others ...string) *stateBuilder {
 	b := newPopulatedBuilder(0, 0, 1)
-	b.addCommand(fsm.SetSetting{Name: setting.LimitAllowed, Value: int64(members + 1)})
+	b.addCommand(fsm.SetSetting{Name: setting.LimitAllowed, Value: int64(1 + members + len(others))})
 	b.addTeamMember(callerNick)
 	for i := range members {
 		b.addTeamMember(userName(i))
+	}
+	for _, name := range others {
+		b.addTeamMember(name)
 	}
 	b.addCommand(fsm.SetSetting{Name: setting.Allowlist, Value: 1})
 	return b

@@ -78,13 +78,13 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 }
 
 // startClusterFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin
-// in their grace period.
-func startClusterFromState(g *processGroup, nodes int, state *stateBuilder) error {
+// in their grace period. The options are passed to each `moniker serve`.
+func startClusterFromState(g *processGroup, nodes int, state *stateBuilder, options ...string) error {
 	state.flush()
 	if state.err != nil {
 		return state.err
 	}
-	return startMoniker(g, nodes, state.state)
+	return startMoniker(g, nodes, state.state, options...)
 }
 
 // runMoniker is the main function of a child process that runs `moniker serve`.
