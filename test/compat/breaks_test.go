@@ -18,6 +18,7 @@ type intendedBreak struct {
 func intendedBreaks() []intendedBreak {
 	const heir = "`heir`"
 	return []intendedBreak{
+		{"calls.txt", "ssh HOST send --call pager too soon", "no interval between calls"},
 		{"goclient.txt", "client.Place.Heir", "`Place.Heir`"},
 		{"requests.txt", `08 {"do":"rooms"}`, heir},
 		{"requests.txt", `09 {"do":"rooms","room":"#ops"}`, heir},

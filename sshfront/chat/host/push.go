@@ -13,8 +13,11 @@ import (
 	"moniker/sshfront/text/lang"
 )
 
-// addressCheckInterval is how often a node without an ntfy server looks for users with a push address.
-const addressCheckInterval = 5 * time.Second
+// The search for push addresses may read all profiles. A pause after each search keeps it to a small share of a core.
+const (
+	addressPauseFactor = 100
+	maxAddressPause    = 5 * time.Second
+)
 
 // PushReports exchanges the nodes' reports about their pushes. No method blocks.
 type PushReports interface {
@@ -87,8 +90,23 @@ func (h *Host) RunPushes(ctx context.Context) {
 	case h.pusher != nil:
 		h.pusher.Run(ctx)
 	case !h.PushOff:
-		for running := true; running; running = sleepOrWake(ctx, addressCheckInterval, nil) {
-			h.lacksPushURL.Store(fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic() }))
+		h.watchPushAddresses(ctx)
+	}
+}
+
+// watchPushAddresses keeps lacksPushURL current until ctx ends.
+func (h *Host) watchPushAddresses(ctx context.Context) {
+	changed := NewSignal()
+	stop := h.Cluster.Feed().Watch(changed.Raise)
+	defer stop()
+	for {
+		began := time.Now()
+		h.lacksPushURL.Store(fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic() }))
+		sleepOrWake(ctx, min(addressPauseFactor*time.Since(began), maxAddressPause), nil)
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
 		}
 	}
 }

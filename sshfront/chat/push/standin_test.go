@@ -127,11 +127,11 @@ func TestNodeWithoutPushURLFailsOnlyIfUsersHaveAddresses(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		forgotten := fronttest.StartServer(f.T, f.Cluster.N1, nil).Srv.Host
 		off := fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) { c.PushOff = true }).Srv.Host
-		f.Wait(6 * time.Second)
+		f.WaitIdle()
 		f.AssertEqual("without --push", forgotten.PushReport().State, pushstate.Failing)
 		f.AssertEqual("with --push off", off.PushReport(), pushstate.Report{State: pushstate.Off})
 		f.ApplyAsUser("alice", fsm.SetPush{Value: "off"})
-		f.Wait(6 * time.Second)
+		f.WaitIdle()
 		f.AssertEqual("without addresses", forgotten.PushReport(), pushstate.Report{State: pushstate.Off})
 	})
 }
