@@ -32,7 +32,12 @@ func (t *Table) SetPushTopicExposed(tn *turn.Turn, who id.Identity, exposed bool
 	r.serializePushTopicExposed(tn.Journal.Put(table.ExposedPushTopics))
 }
 
-// AnyHasPushTopic reports whether some user has a topic. It may read all rows.
-func (t *Table) AnyHasPushTopic() bool {
-	return t.rows.Any(func(r Row) bool { return r.PushTopic != "" })
+// AnyHasPushTopic reports whether some user in one shard (see lease.Groups) has a topic.
+func (t *Table) AnyHasPushTopic(group int) bool {
+	for r := range t.rows.Shard(group) {
+		if r.PushTopic != "" {
+			return true
+		}
+	}
+	return false
 }

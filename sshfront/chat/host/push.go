@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat/push"
 	"moniker/sshfront/chat/pushstate"
@@ -16,6 +17,7 @@ import (
 // The search for push addresses may read all profiles. A pause after each search keeps it to a small share of a core.
 const (
 	addressPauseFactor = 100
+	minAddressPause    = 100 * time.Millisecond
 	maxAddressPause    = 5 * time.Second
 )
 
@@ -101,14 +103,25 @@ func (h *Host) watchPushAddresses(ctx context.Context) {
 	defer stop()
 	for {
 		began := time.Now()
-		h.lacksPushURL.Store(fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic() }))
-		sleepOrWake(ctx, min(addressPauseFactor*time.Since(began), maxAddressPause), nil)
+		h.lacksPushURL.Store(h.hasPushAddresses())
+		pause := max(minAddressPause, addressPauseFactor*time.Since(began))
+		sleepOrWake(ctx, min(pause, maxAddressPause), nil)
 		select {
 		case <-changed:
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// hasPushAddresses reads the profiles in groups, so that it does not lock the state for long.
+func (h *Host) hasPushAddresses() bool {
+	for group := range lease.Groups {
+		if fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic(group) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // Pusher returns the node's pusher, or nil if the node sends no pushes.

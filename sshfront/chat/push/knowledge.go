@@ -61,25 +61,32 @@ func (k knowledge) after(o observation) knowledge {
 		return k.afterAccepted(o)
 	case o.status == http.StatusTooManyRequests:
 		k.limitedUntil = o.at.Add(refillTime)
-	case o.isMiss() && (k.misses > 0 || !k.pushMissed):
+	case o.isMiss() && !k.failsDespiteChecks(o):
 		k.misses++
 		k.miss = o.answer
 		k.pushMissed = true
 	case o.status == http.StatusForbidden:
 		return k.afterDenial(o)
-	default: // also a second miss with a good check between the two, because only pushes fail then
+	default:
 		return k.afterRefusal(o)
 	}
 	return k
 }
 
-// afterAccepted forgets all failures, except that one other topic is denied.
+// failsDespiteChecks reports whether a missed push counts as a refusal, because a good check would hide it. That is so
+// for the second one in a row, and for one that has timed out, whose phone gets the next attempt only in a minute.
+func (k knowledge) failsDespiteChecks(o observation) bool {
+	return k.misses == 0 && (k.pushMissed || o.at.Sub(o.began) >= requestTimeout)
+}
+
+// afterAccepted forgets all failures, except that one other topic is denied. A limit stays, because the limiter goes on
+// pacing the requests.
 func (k knowledge) afterAccepted(o observation) knowledge {
 	reserved := cmp.Or(k.deniedTopic, k.reservedTopic)
 	if reserved == o.topic {
 		reserved = ""
 	}
-	return knowledge{accepted: o.at, reservedTopic: reserved}
+	return knowledge{accepted: o.at, reservedTopic: reserved, limitedUntil: k.limitedUntil}
 }
 
 func (k knowledge) afterDenial(o observation) knowledge {
@@ -97,7 +104,7 @@ func (k knowledge) afterDenial(o observation) knowledge {
 
 func (k knowledge) afterRefusal(o observation) knowledge {
 	k.refusal = o.answer
-	k.refusedUntil = o.at.Add(maxAge)
+	k.refusedUntil = o.at.Add(MaxAge)
 	k.needsToken = o.isDenialByNtfy() && !o.hasToken
 	return k
 }
@@ -109,6 +116,9 @@ func (k knowledge) afterCheck(o observation) knowledge {
 		k.misses++
 		k.miss = o.answer
 		k.pushMissed = false
+		if k.isCutOff() && k.refusal.isMiss() { // Checks see that failure after all, and will see its end.
+			k.refusedUntil = time.Time{}
+		}
 	case o.status == http.StatusTooManyRequests && k.isLoginRefused(): // a lockout hides that the token is still wrong
 	default:
 		k.misses = 0

@@ -10,7 +10,7 @@ import (
 )
 
 // learn returns the knowledge and the time after a story. Its steps are "check:STATUS", "TOPIC:STATUS" for a push, and
-// durations. The status 0 means no answer, and a final p means that a proxy has answered.
+// durations. The status 0 means no answer, "hang" means a timeout, and a final p means that a proxy has answered.
 func learn(t *testing.T, story string, hasToken bool) (k knowledge, now time.Time) {
 	now = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for step := range strings.FieldsSeq(story) {
@@ -19,12 +19,17 @@ func learn(t *testing.T, story string, hasToken bool) (k knowledge, now time.Tim
 			continue
 		}
 		topic, result, _ := strings.Cut(step, ":")
+		began := now
+		if result == "hang" {
+			result = "0"
+			now = now.Add(requestTimeout)
+		}
 		result, byProxy := strings.CutSuffix(result, "p")
 		status, err := strconv.Atoi(result)
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := observation{answer: answer{status: status}, began: now, at: now, hasToken: hasToken}
+		o := observation{answer: answer{status: status}, began: began, at: now, hasToken: hasToken}
 		if topic != "check" {
 			o.topic = topic
 			o.accepted = status == 200 && !byProxy
@@ -64,6 +69,10 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 		{story: "check:0 check:0 check:404p", state: working},
 		{story: "a:504 check:200 a:504 check:200 14m", state: failing, cause: "HTTP 504"},
 		{story: "a:504 check:200 a:504 15m", state: working},
+		{story: "a:hang check:200", state: failing, cause: "cannot be reached"},
+		{story: "a:hang a:200", state: working},
+		{story: "a:hang check:0 check:0 check:200", state: working},
+		{story: "a:500 check:0 check:0 check:200", state: failing, cause: "HTTP 500"},
 		{story: "a:403p check:200", state: failing, cause: "not from an ntfy server"},
 		{story: "a:200p", state: failing, cause: "not from an ntfy server"},
 
@@ -85,7 +94,7 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 
 		{story: "a:429 check:200 4m", state: limited, cause: "limit"},
 		{story: "a:429 5m", state: working},
-		{story: "a:429 a:200", state: working},
+		{story: "a:429 a:200 4m", state: limited, cause: "limit"},
 		{story: "a:429 check:0 check:0", state: failing, cause: "cannot be reached"},
 		{story: "check:401 check:401 a:429 check:429", state: failing, cause: "--push-token"},
 	} {

@@ -11,10 +11,12 @@ import (
 	"moniker/sshfront/chat/chathistory"
 )
 
+// MaxAge is how long an unread message can wait for its push.
+const MaxAge = 15 * time.Minute
+
 const (
 	unreadDelay = 30 * time.Second
 	minDelay    = 5 * time.Second // lets read positions that an election has held up reach the new leader
-	maxAge      = 15 * time.Minute
 
 	minInterval = time.Minute
 	maxInterval = 8 * time.Minute
@@ -113,7 +115,7 @@ func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 		for len(all) > 0 && !all[0].id.After(read) {
 			all = all[1:]
 		}
-		for len(all) > 0 && now.Sub(all[0].posted) > maxAge {
+		for len(all) > 0 && now.Sub(all[0].posted) > MaxAge {
 			all = all[1:]
 			expired++
 		}
@@ -161,7 +163,7 @@ func (b *mailbox) hasReadSincePush(st *fsm.State) bool {
 
 // isUnused reports whether the mailbox can be forgotten. The user's next push then starts with the shortest interval.
 func (b *mailbox) isUnused(now time.Time) bool {
-	return len(b.waiting) == 0 && now.Sub(b.attempted) > maxAge
+	return len(b.waiting) == 0 && now.Sub(b.attempted) > MaxAge
 }
 
 // due returns the messages that have stayed unread long enough.
@@ -185,7 +187,7 @@ func (b *mailbox) remove(refs []chathistory.Ref) {
 // recordPush removes the messages that the last attempt has covered, and remembers them as pushed.
 func (b *mailbox) recordPush(covered []chathistory.Ref) {
 	b.remove(covered)
-	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > maxAge })
+	maps.DeleteFunc(b.pushed, func(_ id.Event, at time.Time) bool { return b.attempted.Sub(at) > MaxAge })
 	maps.DeleteFunc(b.backoffs, func(_ string, old backoff) bool { return b.attempted.Sub(old.lastCall) > quietTime })
 	for _, ref := range covered {
 		b.pushed[ref.ID] = b.attempted

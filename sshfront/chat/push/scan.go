@@ -102,7 +102,7 @@ func (s *scanner) distribute(place string, messages []history.Message) bool {
 	var recent []*history.Message
 	var lanes []lane
 	for i := range messages {
-		if m := &messages[i]; m.Call == s.forCalls && age(m) <= maxAge {
+		if m := &messages[i]; m.Call == s.forCalls && age(m) <= MaxAge {
 			recent = append(recent, m)
 			lanes = append(lanes, s.laneOf(m))
 		}

@@ -127,11 +127,33 @@ func TestNodeWithoutPushURLFailsOnlyIfUsersHaveAddresses(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		forgotten := fronttest.StartServer(f.T, f.Cluster.N1, nil).Srv.Host
 		off := fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) { c.PushOff = true }).Srv.Host
-		f.WaitIdle()
+		f.Wait(time.Second)
 		f.AssertEqual("without --push", forgotten.PushReport().State, pushstate.Failing)
 		f.AssertEqual("with --push off", off.PushReport(), pushstate.Report{State: pushstate.Off})
 		f.ApplyAsUser("alice", fsm.SetPush{Value: "off"})
-		f.WaitIdle()
+		f.Wait(time.Second)
 		f.AssertEqual("without addresses", forgotten.PushReport(), pushstate.Report{State: pushstate.Off})
+	})
+}
+
+func TestNodeIsLimitedWhileItPacesPushes(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(refuseWith(429))
+		f.call("bob", "#ops", "outage")
+		f.requestsWithin(time.Second)
+		f.answerWith(nil)
+		f.expectWithin(4*time.Minute, "#ops bob: outage")
+		f.AssertEqual("state", f.state(), pushstate.Limited)
+		f.Wait(time.Minute)
+		f.AssertEqual("afterwards", f.state(), pushstate.Working)
+	})
+}
+
+func TestOnePushThatHangsDespiteGoodChecksIsFailure(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.answerWith(hang)
+		f.call("bob", "#ops", "outage")
+		f.Wait(11 * time.Second)
+		f.AssertEqual("state", f.state(), pushstate.Failing)
 	})
 }

@@ -12,7 +12,7 @@
 //   - No command falls back to a default room or conversation. An IRC line that a client may send automatically,
 //     without user input, never counts as the user's answer to a confirmation prompt.
 //   - Only PRIVMSG and MARKREAD advance a read position. They never advance it past a mention or direct message that
-//     the client has not acknowledged on that connection.
+//     the client has not acknowledged on that connection. MARKREAD does not pass a call that may still wait for its push.
 //
 // The server follows https://modern.ircdocs.horse and https://ircv3.net/irc.
 //

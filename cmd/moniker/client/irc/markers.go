@@ -81,7 +81,7 @@ func (s *session) markReadByTime(target string, at time.Time) {
 		answer()
 	}
 	s.receipts.runAfterAck(func() {
-		s.advanceReadPosition(p, newest)
+		s.advanceReadPosition(p, newest, byMarker)
 		answer()
 	})
 }

@@ -171,6 +171,23 @@ func TestMarkReadCommandReturnsActualPosition(t *testing.T) {
 	alice.sendAndExpect("MARKREAD #ops", formatMarkReadCommand(urgent))
 }
 
+func TestMarkReadStopsBeforeRecentCallAndPostDoesNot(t *testing.T) {
+	r := newReadFixture(t)
+	alice, _ := r.connectAlice(modernCaps)
+	r.bob.sync("PRIVMSG #ops :plain")
+	posted := time.Now()
+	rig.Eventually(t, testTimeout, "the call gets a time of its own", func() bool { return time.Since(posted) > time.Millisecond })
+	r.checkOutputContains(r.bob.sync("PRIVMSG #ops :@all the database is down"), "Called 1 member.")
+	lines := alice.sync()
+	alice.sync()
+	plain, call := lines[len(lines)-2], lines[len(lines)-1]
+	alice.sendAndExpect(markAll, formatMarkReadCommand(plain))
+	alice.sync("PRIVMSG #ops :coming")
+	if marker := alice.sync("MARKREAD #ops")[0]; marker < formatMarkReadCommand(call) {
+		t.Errorf("after her post: %q, but the call is %q", marker, call)
+	}
+}
+
 func TestNoticeAtSizeLimitIsSplitWithoutLoss(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.setUpOpsRoom()

@@ -2,9 +2,11 @@ package irc
 
 import (
 	"slices"
+	"time"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/chat/push"
 )
 
 // readPosition is the read position in a place, as last reported by a node.
@@ -12,6 +14,20 @@ type readPosition struct {
 	read         id.Event
 	timeUS       int64    // time of the last read message, in Unix microseconds
 	lastReported id.Event // ID of the last message for which the bridge warned the user that it stays unread because it has not been shown
+}
+
+// readSign is what shows that the user has read a place.
+type readSign byte
+
+const (
+	byPost   readSign = iota
+	byMarker          // MARKREAD, which some clients send while their user sleeps
+)
+
+// mayPass reports whether the read position may pass a message that the client has received. A marker does not pass a
+// call that may still wait for its push, because a read call does not ring.
+func (sign readSign) mayPass(m client.Event) bool {
+	return sign == byPost || !m.Call || time.Since(m.At()) > push.MaxAge
 }
 
 // markReadOnPost marks a place as read when the user posts there, up to the last message that the client has
@@ -24,7 +40,7 @@ func (s *session) markReadOnPost(command, target, body string) {
 	p := place{foldName(r.Room), r.ToOwner}
 	for _, d := range slices.Backward(s.shown[p]) {
 		if (d.forUser || !d.own) && s.receipts.isAcked(d) {
-			s.advanceReadPosition(p, d.id)
+			s.advanceReadPosition(p, d.id, byPost)
 			return
 		}
 	}
@@ -39,10 +55,11 @@ func (s *session) loadReadPosition(p place) *readPosition {
 }
 
 // advanceReadPosition advances the read position in a place to the given message. It stops before the first mention or
-// direct message that the client has not acknowledged on this connection. On error, the place stays unread.
-func (s *session) advanceReadPosition(p place, last id.Event) {
+// direct message that the client has not acknowledged on this connection, or that the sign may not pass. On error, the
+// place stays unread.
+func (s *session) advanceReadPosition(p place, last id.Event, sign readSign) {
 	for at := s.loadReadPosition(p); at != nil && last.After(at.read); {
-		reached, missing := s.furthestSafeReadPosition(p, at.read, last)
+		reached, missing := s.furthestSafeReadPosition(p, at.read, last, sign)
 		if !s.setReadPosition(p, reached) {
 			return
 		}
@@ -83,9 +100,9 @@ func (s *session) resendReadPositions() {
 }
 
 // furthestSafeReadPosition returns how far the read position can advance from start towards end. The position must stop
-// before any mention or direct message whose receipt the client has not acknowledged. The second result is the
-// message that stopped the advance, if any.
-func (s *session) furthestSafeReadPosition(p place, start, end id.Event) (reached id.Event, missing client.Event) {
+// before any mention or direct message whose receipt the client has not acknowledged, or that the sign may not pass.
+// The second result is the message that stopped the advance, if any.
+func (s *session) furthestSafeReadPosition(p place, start, end id.Event, sign readSign) (reached id.Event, missing client.Event) {
 	r := p.newRequest("history")
 	for range maxPages {
 		r.After, r.Before = formatEventID(start), formatEventID(end.Next())
@@ -96,8 +113,8 @@ func (s *session) furthestSafeReadPosition(p place, start, end id.Event) (reache
 		}
 		for _, m := range page.Messages {
 			d, _ := s.shown.find(p, parseEventID(m.ID))
-			received := s.hasShown(m) && s.receipts.isAcked(d)
-			if m.Mention && s.placeOfMessage(m) == p && !received {
+			isRead := s.hasShown(m) && s.receipts.isAcked(d) && sign.mayPass(m)
+			if m.Mention && s.placeOfMessage(m) == p && !isRead {
 				return parseEventID(m.ID).Previous(), m
 			}
 		}
