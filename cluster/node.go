@@ -255,6 +255,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		func() { n.divergence.Run(ctx, n.exitAndHandOver) },
 		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.onPeersMeasured) },
+		func() { n.survey.RunRefreshes(ctx) },
 		func() { n.secrets.Run(ctx) },
 		func() { n.upgrade.RaiseOldData(ctx, n.env) },
 		func() { n.readiness.Run(ctx) },

@@ -18,4 +18,4 @@ func (n *Node) PushReports() map[string]PushReport {
 }
 
 // RefreshReports makes the node fetch the reports of the others within about a second. It does not block.
-func (n *Node) RefreshReports() { n.survey.Hurry() }
+func (n *Node) RefreshReports() { n.survey.RefreshPushReports() }

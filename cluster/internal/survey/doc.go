@@ -1,6 +1,6 @@
 // Package survey collects status reports from the other nodes. It does so on demand for an operator's Status, and
 // every few seconds to measure the nodes' latency, clock offset and lag. It logs slow disks and links, a wrong clock,
-// and other clusters that share an address with this cluster.
+// and other clusters that share an address with this cluster. It also keeps what each node has said about its pushes.
 //
 // A caller names its cluster in an ALPN protocol that no node selects. Without that name, another cluster would look
 // like a member that expects a different member at this address.

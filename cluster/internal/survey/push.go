@@ -1,12 +1,18 @@
 package survey
 
 import (
+	"context"
 	"sync"
+	"time"
 
+	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/peer"
 	"moniker/fsm/id"
 )
+
+// refreshPause is the shortest time between two refreshes.
+const refreshPause = time.Second
 
 // pushReports holds what the other nodes have last said about their pushes. It takes each report when it arrives,
 // because a round ends late while a node is silent.
@@ -31,6 +37,15 @@ func (p *pushReports) forget(node id.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.byNode, node)
+}
+
+// forgetSilent forgets the nodes whose report is nil.
+func (p *pushReports) forgetSilent(reports map[id.Node]*peer.Report) {
+	for node, r := range reports {
+		if r == nil {
+			p.forget(node)
+		}
+	}
 }
 
 func (p *pushReports) get(node id.Node) (peer.PushReport, bool) {
@@ -63,4 +78,23 @@ func (s *Survey) PushReports(health string, own peer.PushReport) map[string]peer
 		}
 	}
 	return all
+}
+
+// RefreshPushReports makes RunRefreshes fetch the reports within about a second. It does not block.
+func (s *Survey) RefreshPushReports() { s.refresh.Notify() }
+
+// RunRefreshes fetches the reports whenever that was requested, until ctx ends. A refresh is no round of Run, so that
+// calls hasten no decision that counts rounds, such as a transfer of leadership.
+func (s *Survey) RunRefreshes(ctx context.Context) {
+	for {
+		select {
+		case <-s.refresh:
+		case <-ctx.Done():
+			return
+		}
+		fetchCtx, cancel := context.WithTimeout(ctx, measureTimeout)
+		s.pushes.forgetSilent(s.fetchReports(fetchCtx))
+		cancel()
+		base.Sleep(ctx, refreshPause)
+	}
 }

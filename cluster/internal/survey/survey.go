@@ -21,7 +21,6 @@ import (
 
 const (
 	measureEvery           = 5 * time.Second
-	measureEveryHurried    = time.Second            // interval between rounds while Hurry is called
 	measureEveryLeaderless = 500 * time.Millisecond // interval between rounds while no leader is known
 	measureTimeout         = 3 * time.Second
 )
@@ -37,14 +36,14 @@ type Survey struct {
 
 	progress progressTracker
 	pushes   pushReports
-	hurry    chan struct{}
+	refresh  base.Signal
 }
 
 // New returns a Survey.
 func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peers *peer.Peers, others *Observer) *Survey {
 	return &Survey{
 		env: env, view: v, machine: m, timing: t, peers: peers, others: others,
-		pushes: pushReports{byNode: map[id.Node]peer.PushReport{}}, hurry: make(chan struct{}, 1),
+		pushes: pushReports{byNode: map[id.Node]peer.PushReport{}}, refresh: base.NewSignal(),
 	}
 }
 
@@ -56,43 +55,23 @@ func (s *Survey) Run(ctx context.Context, onMeasured func()) {
 		s.runMeasurementRound(ctx)
 		s.logProblems(&logged)
 		onMeasured()
-		s.awaitNextRound(ctx)
-	}
-}
-
-func (s *Survey) awaitNextRound(ctx context.Context) {
-	if _, _, known := s.view.Leader(); !known {
-		base.Sleep(ctx, measureEveryLeaderless)
-		return
-	}
-	base.Sleep(ctx, measureEveryHurried)
-	select {
-	case <-time.After(measureEvery - measureEveryHurried):
-	case <-s.hurry:
-	case <-ctx.Done():
-	}
-}
-
-// Hurry makes the next round begin at most a second after the last one has ended. It does not block.
-func (s *Survey) Hurry() {
-	select {
-	case s.hurry <- struct{}{}:
-	default:
+		if _, _, known := s.view.Leader(); known {
+			base.Sleep(ctx, measureEvery)
+		} else {
+			base.Sleep(ctx, measureEveryLeaderless)
+		}
 	}
 }
 
 func (s *Survey) runMeasurementRound(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
-	voters := s.view.Voters()
-	reports := s.fetchReports(ctx)
+	voters, reports := s.view.Voters(), s.fetchReports(ctx)
 	s.progress.recordRound(reports, s.env.Clock.Boot())
+	s.pushes.forgetSilent(reports)
 	answered := map[id.Node]bool{}
 	for node, r := range reports {
 		answered[node] = r != nil
-		if r == nil {
-			s.pushes.forget(node)
-		}
 	}
 	s.timing.RecordRespondingNodes(answered)
 	s.timing.UpdateTimeouts(s.env.Self, voters)

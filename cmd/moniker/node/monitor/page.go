@@ -64,7 +64,7 @@ func statusView(s cluster.Status) pageView {
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
 		}
 		row.Archive, row.ArchiveIsUnwell = formatArchiveStatus(n.Archive), n.ArchiveIsUnwell()
-		if n.Voter { // the page omits the cause, which may name the ntfy server
+		if n.Voter {
 			row.Push = frontadapter.PushReport(n.Push).State
 		}
 		v.Nodes = append(v.Nodes, row)
