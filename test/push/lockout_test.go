@@ -15,10 +15,9 @@ func TestPushesStopDuringLockoutAndResumeAtSameAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{T: t, dice: newDice(1, 0)}
 		defer r.printTraceOnFailure()
-		server := &ntfy{}
-		nodes := startNodes(r, server)
+		nodes := startNodes(r)
 		defer nodes.close()
-		c := newChat(r, nodes)
+		c := newChat(r, nodes, []string{"#ops"}, "alice", "bob")
 		c.admin(fsm.SetSetting{Name: setting.Allowlist, Value: 1})
 		leaver, colleague := c.users[0], c.users[1]
 		join := fsm.JoinTeam{Nick: sim.Nick(leaver.nick), Owner: leaver.identity()}
@@ -27,18 +26,19 @@ func TestPushesStopDuringLockoutAndResumeAtSameAddress(t *testing.T) {
 		// The colleague's push shows that the sender has had the time to push.
 		wantPushes := func(want ...string) {
 			t.Helper()
-			before := len(server.received())
+			before := len(nodes.server.pushes())
 			c.do(c.moderator, fsm.Post{Room: "#ops", Text: "@" + leaver.nick + " @" + colleague.nick})
 			nodes.wait(2*minInterval + settle)
+			pushes := nodes.server.pushes()[before:]
 			var got []string
-			for _, request := range server.received()[before:] {
+			for _, request := range pushes {
 				if request.topic == leaver.topic {
 					got = append(got, request.lines...)
 				} else if request.topic != colleague.topic {
 					t.Errorf("unexpected %v", request)
 				}
 			}
-			reachedColleague := slices.ContainsFunc(server.received()[before:], func(r request) bool { return r.topic == colleague.topic })
+			reachedColleague := slices.ContainsFunc(pushes, func(r request) bool { return r.topic == colleague.topic })
 			if !reachedColleague || !slices.Equal(got, want) {
 				t.Errorf("the leaver got %q, want %q; the colleague got a push: %t", got, want, reachedColleague)
 			}

@@ -6,9 +6,22 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/test/support/testkey"
 )
 
-const privateRoom = "#secret"
+const (
+	privateRoom = "#secret"
+	botNick     = "pager" // the only bot
+)
+
+// mailbox is a kind of push. A phone has a separate interval for each kind.
+type mailbox int
+
+const (
+	messages      mailbox = iota // mentions and direct messages
+	personalCalls                // calls by people, and all calls of one user
+	botCalls                     // calls of rooms by bots
+)
 
 type user struct {
 	nick           string
@@ -32,7 +45,7 @@ func (u *user) hasRead(from, to time.Time) bool {
 	return slices.ContainsFunc(u.reads, func(r reading) bool { return r.joined.Before(from) && r.at.After(from) && r.at.Before(to) })
 }
 
-func (u *user) identity() id.Identity { return id.Identity("SHA256:" + u.nick) }
+func (u *user) identity() id.Identity { return testkey.ID(u.nick) }
 func (u *user) keyword() string       { return "db" + u.nick }
 
 // mention is a message that was addressed to one user when it was posted. It may be a direct message. The call of
@@ -54,6 +67,16 @@ type entry struct{ topic, line string }
 
 func (m *mention) isDirect() bool { return m.place[0] != '#' }
 
+func (m *mention) mailbox() mailbox {
+	switch {
+	case !m.isCall:
+		return messages
+	case m.from.nick == botNick && !m.isDirect():
+		return botCalls
+	}
+	return personalCalls
+}
+
 // delay returns the age at which the mention is due.
 func (m *mention) delay() time.Duration {
 	if m.isCall {
@@ -63,7 +86,11 @@ func (m *mention) delay() time.Duration {
 }
 
 func (m *mention) String() string {
-	return fmt.Sprintf("%q from %s to %s in %s at %s", m.text, m.from.nick, m.to.nick, m.place, stamp(m.posted))
+	place := m.place
+	if m.isDirect() {
+		place = "private"
+	}
+	return fmt.Sprintf("%q from %s to %s in %s at %s", m.text, m.from.nick, m.to.nick, place, stamp(m.posted))
 }
 
 // model records the users' state and mentions, according to the answers to their commands.

@@ -1,20 +1,20 @@
 package push
 
 import (
+	"cmp"
 	"context"
-	"crypto/ed25519"
 	"slices"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/node/frontadapter"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
 	"moniker/test/sim"
-	"moniker/transport/memnet"
+	"moniker/test/support/fake"
+	"moniker/test/support/testkey"
 )
 
 // raftTimeout is longer than in production, because heartbeats take most of a run's CPU time.
@@ -30,18 +30,60 @@ type leader struct {
 	term uint64
 }
 
+// A node that runs without a push URL has one of these in place of ntfy's behaviour.
+const (
+	noURL   behaviour = "no --push"
+	pushOff behaviour = "--push off"
+)
+
+// voter is the true state of a node, which the node itself may not know yet.
+type voter struct {
+	name      string
+	process   int       // zero while the node is down
+	connected bool      // it runs and is not isolated
+	reach     behaviour // what becomes of its pushes
+}
+
+func (v voter) hasURL() bool { return v.reach != noURL && v.reach != pushOff }
+
+// situation is the true state of the cluster.
+type situation struct {
+	leader leader
+	voters [3]voter
+}
+
+func (s situation) of(node string) voter {
+	for _, v := range s.voters {
+		if v.name == node {
+			return v
+		}
+	}
+	return voter{}
+}
+
+// front is the front end of a running node.
+type front struct {
+	process  int
+	listener *fake.Listener
+	stop     func()
+}
+
 // nodes is a cluster with a front end on each running node.
 type nodes struct {
 	*run
-	cluster   *sim.Cluster
-	server    *ntfy
-	stopFront map[*sim.Node]func()
-	isolated  []*sim.Node
-	leaders   timeline[leader] // the result of serving
+	cluster    *sim.Cluster
+	server     *ntfy
+	fronts     map[*sim.Node]front
+	processes  int
+	withoutURL map[*sim.Node]behaviour // takes effect when the node starts
+	isolated   []*sim.Node
+	leaders    timeline[leader] // the result of serving
+	situations timeline[situation]
+	upheavals  []time.Time // when nodes were stopped, isolated or brought back
 }
 
-func startNodes(r *run, server *ntfy) *nodes {
-	ns := &nodes{run: r, server: server, stopFront: map[*sim.Node]func(){}}
+func startNodes(r *run) *nodes {
+	ns := &nodes{run: r, server: &ntfy{}, fronts: map[*sim.Node]front{}, withoutURL: map[*sim.Node]behaviour{}}
 	ns.cluster = sim.NewWithRaftTuning(r.T, 3, func(c *raft.Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = raftTimeout, raftTimeout, raftTimeout
 		c.CommitTimeout = raftTimeout
@@ -53,36 +95,63 @@ func startNodes(r *run, server *ntfy) *nodes {
 }
 
 func (ns *nodes) startFront(n *sim.Node) {
-	key, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
-	ns.must(err)
+	ns.processes++
 	process := n.Node
-	front, err := sshfront.New(sshfront.Config{
-		HostKeys: func() []ssh.Signer { return []ssh.Signer{key} },
-		Config: host.Config{
-			NodeName: n.Name, Cluster: frontadapter.Cluster(process), Archive: n.Archive(), Now: n.Clock.Now,
-			Health:  func() host.Health { return frontadapter.Health(process) },
-			PushURL: "http://ntfy.invalid", PushTransport: link{ns.server, func() leader { return inCurrentTerm(n) }},
-		},
-	})
+	config := host.Config{
+		NodeName: n.Name, Cluster: frontadapter.Cluster(process), Archive: n.Archive(), Now: n.Clock.Now,
+		Health:        func() host.Health { return frontadapter.Health(process) },
+		PushReports:   frontadapter.PushReports(process),
+		PushTransport: link{ns.server, ns.processes, func() leader { return inCurrentTerm(n) }},
+		PushOff:       ns.withoutURL[n] == pushOff,
+	}
+	if ns.withoutURL[n] == "" {
+		config.PushURL, config.PushToken = "http://ntfy.invalid", tokenOf(n.Name)
+	}
+	if ns.plant != nil {
+		ns.plant(&config, ns.cluster, n)
+	}
+	server, err := sshfront.New(sshfront.Config{HostKeys: testkey.HostKeys, Config: config})
 	ns.must(err)
-	ln, err := memnet.New().Host(n.Name).Listen(n.Name + ":22")
-	ns.must(err)
+	listener := fake.Listen()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
-	go func() { done <- front.Serve(ctx, ln) }()
-	ns.stopFront[n] = func() {
+	go func() { done <- server.Serve(ctx, listener) }()
+	ns.fronts[n] = front{ns.processes, listener, func() {
 		cancel()
 		<-done
-		delete(ns.stopFront, n)
+		delete(ns.fronts, n)
+	}}
+}
+
+// observe records the situation under the given leader.
+func (ns *nodes) observe(l leader) {
+	s := situation{leader: l}
+	for i, n := range ns.cluster.Nodes {
+		s.voters[i] = voter{
+			name: n.Name, process: ns.fronts[n].process, connected: n.Running() && !slices.Contains(ns.isolated, n),
+			reach: cmp.Or(ns.withoutURL[n], ns.server.behaviourTo(n.Name)),
+		}
 	}
+	ns.leaders.set(l)
+	ns.situations.set(s)
+}
+
+// upheave records an act that may cause an election.
+func (ns *nodes) upheave(format string, args ...any) {
+	ns.record(format, args...)
+	ns.upheavals = append(ns.upheavals, time.Now())
 }
 
 func inCurrentTerm(n *sim.Node) leader { return leader{n.Name, n.Inspector().Raft.CurrentTerm()} }
 
-func (ns *nodes) close() {
-	for _, stop := range ns.stopFront {
-		stop()
+func (ns *nodes) stopFronts() {
+	for _, f := range ns.fronts {
+		f.stop()
 	}
+}
+
+func (ns *nodes) close() {
+	ns.stopFronts()
 	ns.cluster.Close()
 }
 
@@ -91,11 +160,11 @@ func (ns *nodes) serving() *sim.Node {
 	connected := slices.DeleteFunc(ns.cluster.Others(ns.isolated...), func(n *sim.Node) bool { return !n.Running() })
 	for _, n := range connected {
 		if len(connected) >= 2 && n.Inspector().Raft.State() == raft.Leader && n.IsServing() {
-			ns.leaders.set(inCurrentTerm(n))
+			ns.observe(inCurrentTerm(n))
 			return n
 		}
 	}
-	ns.leaders.set(leader{})
+	ns.observe(leader{})
 	return nil
 }
 
@@ -121,22 +190,27 @@ func (ns *nodes) killFollowers() { ns.kill(ns.cluster.Others(ns.awaitLeader())..
 func (ns *nodes) isolateLeader() { ns.isolate(ns.awaitLeader()) }
 func (ns *nodes) isolateAll()    { ns.isolate(ns.cluster.Nodes...) }
 
-// restartLeader stops the leader gracefully, so that it hands over.
-func (ns *nodes) restartLeader() {
-	n := ns.awaitLeader()
-	ns.record("restart %s", n.Name)
-	ns.leaders.set(leader{})
-	ns.stopFront[n]()
-	n.Stop()
+func (ns *nodes) restartLeader() { ns.restart(ns.awaitLeader(), ns.withoutURL[ns.awaitLeader()]) }
+
+// restart stops a node gracefully, so that a leader hands over. The node then runs as noURL or pushOff says, or with a
+// URL if the option is empty.
+func (ns *nodes) restart(n *sim.Node, option behaviour) {
+	ns.upheave("restart %s %s", n.Name, option)
+	ns.observe(leader{})
+	if n.Running() {
+		ns.fronts[n].stop()
+		n.Stop()
+	}
+	ns.withoutURL[n] = option
 	ns.heal()
 }
 
 func (ns *nodes) kill(victims ...*sim.Node) {
-	ns.leaders.set(leader{})
+	ns.observe(leader{})
 	for _, n := range victims {
 		if n.Running() {
-			ns.record("kill %s", n.Name)
-			ns.stopFront[n]()
+			ns.upheave("kill %s", n.Name)
+			ns.fronts[n].stop()
 			n.Crash()
 		}
 	}
@@ -144,15 +218,19 @@ func (ns *nodes) kill(victims ...*sim.Node) {
 
 func (ns *nodes) isolate(victims ...*sim.Node) {
 	for _, n := range victims {
-		ns.record("isolate %s", n.Name)
+		ns.upheave("isolate %s", n.Name)
 		ns.cluster.Isolate(n)
 		ns.isolated = append(ns.isolated, n)
 	}
 	ns.wait(stepDown)
 }
 
+// heal brings back the nodes that are down or isolated.
 func (ns *nodes) heal() {
-	ns.record("heal")
+	if len(ns.isolated) == 0 && len(ns.fronts) == len(ns.cluster.Nodes) {
+		return
+	}
+	ns.upheave("heal")
 	ns.cluster.Net.HealAll()
 	ns.isolated = nil
 	for _, n := range ns.cluster.Nodes {
@@ -162,4 +240,13 @@ func (ns *nodes) heal() {
 		}
 	}
 	ns.wait(stepDown) // the returning nodes may cause an election
+}
+
+// setNtfy changes how ntfy treats some nodes.
+func (ns *nodes) setNtfy(b behaviour, affected ...*sim.Node) {
+	for _, n := range affected {
+		ns.record("ntfy to %s: %s", n.Name, b)
+		ns.server.behave(n.Name, b)
+	}
+	ns.serving()
 }

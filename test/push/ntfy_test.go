@@ -15,89 +15,143 @@ import (
 	"time"
 )
 
-// behaviour selects how the stand-in for ntfy answers a request.
+// behaviour selects how the stand-in for ntfy answers the pushes of a node.
 type behaviour string
 
 const (
-	accepts     behaviour = "200"
-	refuses     behaviour = "connection refused"
-	hangs       behaviour = "hang"
-	fails       behaviour = "503"
-	limits      behaviour = "429"
-	losesAnswer behaviour = "accepted, answer lost"
+	accepts      behaviour = "200"
+	refuses      behaviour = "connection refused"
+	hangs        behaviour = "hang"
+	fails        behaviour = "503"
+	limits       behaviour = "429"
+	losesAnswer  behaviour = "accepted, answer lost"
+	rejectsToken behaviour = "401"
+	forbids      behaviour = "403" // the token has no write access
 )
 
+// failures are the behaviours that keep a node from pushing.
+var failures = []behaviour{refuses, hangs, fails, losesAnswer, rejectsToken, forbids}
+
+// isFailure reports whether b keeps a node from pushing. A 429 only limits it.
+func (b behaviour) isFailure() bool { return b != accepts && b != limits }
+
+// ofCheck returns the answer to GET /v1/account, which needs neither write access nor quota.
+func (b behaviour) ofCheck() behaviour {
+	if b == forbids || b == limits {
+		return accepts
+	}
+	return b
+}
+
+// request is a push, or a check of the account.
 type request struct {
-	at           time.Time
+	at, ended    time.Time
 	from         leader
+	process      int
 	outcome      behaviour
+	isCheck      bool
 	topic, title string
 	lines        []string // without moreLine and renewalLine
 	isCall       bool     // it has the highest priority
+	botRooms     []string // the rooms of the lines that are calls of bots
 	more         bool
 }
 
 const moreLine = "More messages wait for you."
 
-var renewalLine = regexp.MustCompile(`\nPushes show no details, because a key of yours was removed\. For a new address: /set push (on|text)$`)
+var (
+	renewalLine = regexp.MustCompile(`\nPushes show no details, because a key of yours was removed\. For a new address: /set push (on|text)$`)
+	botCallLine = regexp.MustCompile(`^(?:(#\w+) ` + botNick + `: .*|` + botNick + ` calls everybody in (#\w+)\.)$`)
+)
 
 func (r request) isDelivered() bool { return r.outcome == accepts || r.outcome == losesAnswer }
 
-// counts reports whether r uses up its user's request of that minute. A call does so only if it may have arrived.
+// counts reports whether r uses up its mailbox's request of that minute. A call does so only if it may have arrived.
 func (r request) counts() bool { return !r.isCall || r.isDelivered() || r.outcome == hangs }
 
+func (r request) mailbox() mailbox {
+	switch {
+	case len(r.botRooms) > 0:
+		return botCalls
+	case r.isCall:
+		return personalCalls
+	}
+	return messages
+}
+
 func (r request) String() string {
+	if r.isCheck {
+		return fmt.Sprintf("%s check %v (%s)", stamp(r.at), r.from, r.outcome)
+	}
 	return fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
 }
 
-// ntfy stands in for the server, and records all requests.
+// ntfy stands in for the server, and records all requests. The zero value accepts them.
 type ntfy struct {
-	mu        sync.Mutex
-	behaviour behaviour
-	requests  []request
+	mu         sync.Mutex
+	behaviours map[string]behaviour // by node
+	requests   []request
 }
 
-func (n *ntfy) behave(b behaviour) {
+func (n *ntfy) behave(node string, b behaviour) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.behaviour = b
+	if n.behaviours == nil {
+		n.behaviours = map[string]behaviour{}
+	}
+	n.behaviours[node] = b
 }
 
-func (n *ntfy) receive(r request) behaviour {
+func (n *ntfy) behaviourTo(node string) behaviour {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	r.outcome = cmp.Or(n.behaviour, accepts)
+	return cmp.Or(n.behaviours[node], accepts)
+}
+
+// record adds a request that has ended.
+func (n *ntfy) record(r request) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r.ended = time.Now()
 	n.requests = append(n.requests, r)
-	return r.outcome
 }
 
+// received returns the requests that have ended, in the order of their beginning.
 func (n *ntfy) received() []request {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.requests)
+	return slices.SortedStableFunc(slices.Values(n.requests), func(a, b request) int { return a.at.Compare(b.at) })
 }
 
-// link connects one node to ntfy. It also works while the node is isolated from its peers.
+// pushes returns the received requests without the checks.
+func (n *ntfy) pushes() []request {
+	return filter(n.received(), func(r request) bool { return !r.isCheck })
+}
+
+func tokenOf(node string) string { return "tk_" + node }
+
+// link connects one process to ntfy. It also works while the node is isolated from its peers.
 type link struct {
-	server *ntfy
-	sender func() leader
+	server  *ntfy
+	process int
+	sender  func() leader
 }
 
 func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
-	defer req.Body.Close()
-	var body struct {
-		Topic, Title, Message string
-		Priority              int
-	}
-	if err := cmp.Or(req.Context().Err(), json.NewDecoder(req.Body).Decode(&body)); err != nil {
+	r, err := parseRequest(req)
+	if err != nil {
 		return nil, err
 	}
-	text, more := strings.CutSuffix(renewalLine.ReplaceAllString(body.Message, ""), moreLine)
-	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
-	status := http.StatusOK
-	r := request{at: time.Now(), from: l.sender(), topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5}
-	switch l.server.receive(r) {
-	case accepts:
+	r.at, r.from, r.process = time.Now(), l.sender(), l.process
+	r.outcome = l.server.behaviourTo(r.from.node)
+	if req.Header.Get("Authorization") != "Bearer "+tokenOf(r.from.node) {
+		r.outcome = rejectsToken
+	}
+	if r.isCheck {
+		r.outcome = r.outcome.ofCheck()
+	}
+	defer l.server.record(r)
+	switch r.outcome {
 	case refuses:
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	case losesAnswer:
@@ -105,10 +159,52 @@ func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
 	case hangs:
 		<-req.Context().Done()
 		return nil, req.Context().Err()
-	case fails:
-		status = http.StatusServiceUnavailable
-	case limits:
-		status = http.StatusTooManyRequests
 	}
-	return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(`{"id":"sPs71M8A2T"}`))}, nil
+	return response(r.outcome), nil
+}
+
+func parseRequest(req *http.Request) (request, error) {
+	if req.Body == nil {
+		if req.Method != http.MethodGet || req.URL.Path != "/v1/account" {
+			return request{}, fmt.Errorf("unexpected request: %s %s", req.Method, req.URL)
+		}
+		return request{isCheck: true}, req.Context().Err()
+	}
+	defer req.Body.Close()
+	var body struct {
+		Topic, Title, Message string
+		Priority              int
+	}
+	if err := cmp.Or(req.Context().Err(), json.NewDecoder(req.Body).Decode(&body)); err != nil {
+		return request{}, err
+	}
+	text, more := strings.CutSuffix(renewalLine.ReplaceAllString(body.Message, ""), moreLine)
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+	r := request{topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5}
+	for _, line := range lines {
+		if match := botCallLine.FindStringSubmatch(line); match != nil {
+			r.botRooms = append(r.botRooms, match[1]+match[2])
+		}
+	}
+	return r, nil
+}
+
+// answers has the status and the body that the real server sends.
+var answers = map[behaviour]struct {
+	status int
+	body   string
+}{
+	accepts:      {http.StatusOK, `{"id":"sPs71M8A2T"}`},
+	rejectsToken: {http.StatusUnauthorized, `{"code":40101,"http":401,"error":"unauthorized"}`},
+	forbids:      {http.StatusForbidden, `{"code":40301,"http":403,"error":"forbidden"}`},
+	limits:       {http.StatusTooManyRequests, `{"code":42901,"http":429,"error":"limit reached: too many requests"}`},
+	fails:        {http.StatusServiceUnavailable, `{"http":503,"error":"service unavailable"}`},
+}
+
+func response(b behaviour) *http.Response {
+	return &http.Response{
+		StatusCode: answers[b].status,
+		Header:     http.Header{"Content-Type": {"application/json"}},
+		Body:       io.NopCloser(strings.NewReader(answers[b].body)),
+	}
 }

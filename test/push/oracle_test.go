@@ -1,6 +1,7 @@
 package push
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,7 +11,7 @@ import (
 const (
 	delay       = 30 * time.Second // a message is due at this age
 	giveUp      = 15 * time.Minute
-	minInterval = time.Minute // between two calls, or two other requests, for a user
+	minInterval = time.Minute // between two requests from one mailbox
 	maxInterval = 8 * time.Minute
 	maxLines    = 5
 
@@ -20,116 +21,146 @@ const (
 	maxPause   = time.Minute     // after a failure
 	slowGap    = 5 * time.Second // between two requests after a 429
 	slowPeriod = 5 * time.Minute
+
+	maxBotInterval = 10 * time.Minute // between two pushes for the calls of bots in one room
+	quietPeriod    = 15 * time.Minute // ends that backoff
+
+	checkInterval = time.Minute
+	recheck       = 5 * time.Second // between the checks of a node that cannot push
+	tokenRecheck  = 5 * time.Minute
+	refusalPeriod = 15 * time.Minute // a 403 counts for this long
+	reportAge     = 5 * time.Second
+	spread        = 15 * time.Second // every node knows of a failed push this long after its end
 )
 
 // blur is the longest time between a commit and its record in the model.
 const blur = 100 * time.Millisecond
 
-// A run is invalid with fewer mentions than these.
+// rule names what a run has violated.
+type rule string
+
 const (
-	minCovered    = 20
-	minSuppressed = 10
-	minCalled     = 10
+	notPushed    rule = "not pushed in time" // law 1, if it concerns a call
+	notWarned    rule = "not warned in time" // law 2
+	falseWarning rule = "false warning"
+	tooOften     rule = "too often"
+	wrongSender  rule = "wrong sender"
+	wrongContent rule = "wrong content"
+	needlessVote rule = "election without a cause"
+)
+
+type violation struct {
+	rule    rule
+	details string
+}
+
+// tally counts what the oracle has judged, so that a run with too little activity can be rejected.
+type tally map[count]int
+
+type count string
+
+const (
+	covered    count = "pushed messages"
+	suppressed count = "suppressed messages"
+	called     count = "personal calls"
+	botCalled  count = "calls of bots"
+	stoodIn    count = "calls through a stand-in"
+	warned     count = "due warnings"
+	unwarned   count = "answers without a warning"
 )
 
 // oracle judges the record of a finished run.
 type oracle struct {
 	*run
-	mentions []*mention
-	owners   map[string]*user
-	leaders  timeline[leader]
-	requests []request
+	mentions   []*mention
+	owners     map[string]*user
+	leaders    timeline[leader]
+	situations timeline[situation]
+	upheavals  []time.Time
+	terminals  []*terminal
+	requests   []request            // the pushes
+	byNode     map[string][]request // the pushes again
+	doubts     map[string][]period  // by node; see doubtsOf
+	violations []violation
+	tally      tally
 }
 
-// judge fails the test for each wrong or missing push, and reports whether it has judged enough mentions.
-func (o *oracle) judge() (enough bool) {
+func newOracle(c *chat) *oracle {
+	ns := c.nodes
+	ns.stopFronts() // ends the requests in flight
+	o := &oracle{
+		run: c.run, mentions: c.mentions, owners: c.owners, leaders: ns.leaders, situations: ns.situations, upheavals: ns.upheavals,
+		requests: ns.server.pushes(), byNode: map[string][]request{}, doubts: map[string][]period{}, tally: tally{},
+	}
+	for _, n := range ns.cluster.Nodes {
+		own := filter(ns.server.received(), func(r request) bool { return r.from.node == n.Name })
+		o.byNode[n.Name] = filter(own, func(r request) bool { return !r.isCheck })
+		o.doubts[n.Name] = doubtsOf(own)
+		for _, r := range own {
+			if !r.isCheck || r.outcome != accepts {
+				o.trace = append(o.trace, r.String())
+			}
+		}
+	}
+	return o
+}
+
+func (o *oracle) violate(broken rule, format string, args ...any) {
+	o.violations = append(o.violations, violation{broken, fmt.Sprintf(format, args...)})
+}
+
+// judge records the violations and the tally.
+func (o *oracle) judge() {
 	for i, r := range o.requests {
-		o.trace = append(o.trace, r.String())
-		earlier := filter(o.requests[:i], func(e request) bool { return e.from == r.from })
+		earlier := filter(o.requests[:i], func(e request) bool { return e.from == r.from && e.process == r.process })
 		o.checkSender(r)
 		o.checkRate(r, earlier)
 		o.checkContent(r, earlier)
 	}
-	var covered, called, suppressed int
-	for _, m := range o.mentions {
-		switch {
-		case m.allowed.at(m.posted.Add(max(m.delay(), blur))).value == entry{}:
-			suppressed++
-		case !o.checkCovered(m):
-		case m.isCall:
-			called++
-		default:
-			covered++
+	o.checkDeliveries()
+	for _, t := range o.terminals {
+		o.checkTerminal(t)
+	}
+	o.checkElections()
+}
+
+// checkElections requires an upheaval shortly before each loss of a leader.
+func (o *oracle) checkElections() {
+	for i, c := range o.leaders[1:] {
+		explains := func(t time.Time) bool { return !t.After(c.at) && c.at.Sub(t) <= 2*stepDown }
+		if lost := o.leaders[i].value; lost != (leader{}) && !slices.ContainsFunc(o.upheavals, explains) {
+			o.violate(needlessVote, "%v no longer leads at %s", lost, stamp(c.at))
 		}
 	}
-	o.Logf("%d mentions: %d covered, %d called, %d suppressed; %d requests", len(o.mentions), covered, called, suppressed, len(o.requests))
-	return covered >= minCovered && called >= minCalled && suppressed >= minSuppressed
 }
 
-// checkSender requires a leader with a majority.
-func (o *oracle) checkSender(r request) {
-	if !o.leaders.near(r.at, stepDown, func(l leader) bool { return l == r.from }) {
-		o.Errorf("no majority: %v", r)
-	}
-}
-
-// checkRate compares r with the earlier requests of the same leader.
-func (o *oracle) checkRate(r request, earlier []request) {
-	limited := slices.ContainsFunc(earlier, func(e request) bool {
-		together := r.isCall && e.isCall && r.at.Equal(e.at)
-		return e.outcome == limits && r.at.Sub(e.at) < slowPeriod && !together
-	})
-	if limited && r.at.Sub(earlier[len(earlier)-1].at) < slowGap {
-		o.Errorf("too fast after a 429: %v", r)
-	}
-	u := o.owners[r.topic]
-	own := filter(earlier, func(e request) bool { return o.owners[e.topic] == u && e.isCall == r.isCall && e.counts() })
-	if len(own) > 0 && r.at.Sub(own[len(own)-1].at) < minInterval {
-		o.Errorf("twice in a minute: %v", r)
-	}
-	unheeded := filter(own, func(e request) bool {
-		return e.outcome == accepts && r.at.Sub(e.at) < maxInterval && e.at.After(u.touches.at(r.at).at)
-	})
-	if n := len(unheeded); n > 0 && !r.isCall && r.at.Sub(unheeded[n-1].at) < intervalAfter(n) {
-		o.Errorf("no backoff: %v", r)
-	}
-}
-
-// intervalAfter returns how long a user's next request waits after n pushes during which the user read nothing.
-func intervalAfter(n int) time.Duration {
-	interval := minInterval
-	for range n - 1 {
-		interval = min(2*interval, maxInterval)
-	}
-	return interval
-}
-
-// checkContent requires a separate mention for each line. The mention must be due and allowed, and the leader must not
+// checkContent requires a separate mention for each line. The mention must be due and allowed, and the sender must not
 // know that it was delivered. Failed requests are judged too, because they have left the cluster.
 func (o *oracle) checkContent(r request, earlier []request) {
 	due := filter(o.mentions, r.mayInclude)
 	fresh := filter(due, func(m *mention) bool {
 		return !slices.ContainsFunc(earlier, func(e request) bool {
-			return e.outcome == accepts && o.isDue(m, e.at) && m.isOwedUntil(e.at) && o.covers(e, m)
+			stillWaits := m.mailbox() == botCalls && !slices.Contains(e.botRooms, m.place)
+			return e.outcome == accepts && e.topic == r.topic && !stillWaits && o.isDue(m, e) && m.isOwedUntil(e.at) && o.covers(e, m)
 		})
 	})
 	for i, line := range r.lines {
 		shown := func(m *mention) bool { return r.isLineOf(line, m) }
 		switch {
 		case !slices.ContainsFunc(due, shown):
-			o.Errorf("not allowed: %q in %v", line, r)
+			o.violate(wrongContent, "not allowed: %q in %v", line, r)
 		case !slices.ContainsFunc(fresh, shown), slices.Contains(r.lines[:i], line):
-			o.Errorf("repeated: %q in %v", line, r)
+			o.violate(wrongContent, "repeated: %q in %v", line, r)
 		}
 	}
 	if r.more && len(fresh) <= len(r.lines) {
-		o.Errorf("no more messages wait: %v", r)
+		o.violate(wrongContent, "no more messages wait: %v", r)
 	}
 	if len(r.lines) > maxLines || len(r.lines) == 0 && !r.more {
-		o.Errorf("wrong number of lines: %v", r)
+		o.violate(wrongContent, "wrong number of lines: %v", r)
 	}
 	if strings.Contains(r.title, privateRoom) || strings.Contains(r.title, "text") {
-		o.Errorf("the title leaks: %q in %v", r.title, r)
+		o.violate(wrongContent, "the title leaks: %q in %v", r.title, r)
 	}
 }
 
@@ -139,14 +170,18 @@ func (o *oracle) isSettled(t time.Time) bool {
 	return elected.value != leader{} && t.Sub(elected.at) > settle+poll
 }
 
-// isDue reports whether m is old enough that a push at time t must include it.
-func (o *oracle) isDue(m *mention, t time.Time) bool {
-	return t.Sub(m.posted) > m.delay()+blur && o.isSettled(t)
+// isDue reports whether m is old enough that r must include it. A stand-in that has just begun waits for messages as a
+// new leader does.
+func (o *oracle) isDue(m *mention, r request) bool {
+	since := o.situations.at(r.at).at
+	showsSettled := func(e request) bool { return e.at.After(since) && r.at.Sub(e.at) > settle+poll }
+	return r.at.Sub(m.posted) > m.delay()+blur && o.isSettled(r.at) &&
+		(m.isCall || o.isByLeader(r) || slices.ContainsFunc(o.byNode[r.from.node], showsSettled))
 }
 
 func (r request) mayInclude(m *mention) bool {
 	age := r.at.Sub(m.posted)
-	return r.isCall == m.isCall && age >= m.delay() && age <= giveUp+poll &&
+	return r.mailbox() == m.mailbox() && age >= m.delay() && age <= giveUp+poll &&
 		m.allowed.near(r.at, blur, func(e entry) bool { return e.topic == r.topic })
 }
 
@@ -160,68 +195,11 @@ func (o *oracle) covers(r request, m *mention) bool {
 	return r.mayInclude(m) && (r.more && len(r.lines) == maxLines || slices.ContainsFunc(r.lines, isShown))
 }
 
-// isOwedUntil reports whether m was allowed, with one topic, all the time from its post to t. A mention that becomes
-// allowed later, for example when a ban is lifted, may be pushed but need not be.
-func (m *mention) isOwedUntil(t time.Time) bool {
-	topic := m.allowed[0].value.topic
-	return topic != "" && !slices.ContainsFunc(m.allowed, func(c change[entry]) bool {
-		return c.value.topic != topic && c.at.Sub(t) <= blur
-	})
-}
-
-// checkCovered fails the test if the sender was free to push m for two polls, and m was still not delivered. It reports
-// whether m was delivered in time.
-func (o *oracle) checkCovered(m *mention) bool {
-	first := slices.IndexFunc(o.requests, func(r request) bool { return r.isDelivered() && o.covers(r, m) })
-	free := 0
-	for t := m.posted.Add(m.delay()); t.Sub(m.posted) < giveUp && t.Before(time.Now()) && m.isOwedUntil(t); t = t.Add(poll) {
-		switch {
-		case first >= 0 && !o.requests[first].at.After(t):
-			return true
-		case o.mayWait(m, t):
-			free = 0
-		case free == 2:
-			o.Errorf("not pushed: by %s, %v", stamp(t), m)
-			return false
-		default:
-			free++
+func filter[T any](all []T, keep func(T) bool) (kept []T) {
+	for _, v := range all {
+		if keep(v) {
+			kept = append(kept, v)
 		}
 	}
-	return false
-}
-
-// mayWait reports whether the design lets the sender hold m back at time t.
-func (o *oracle) mayWait(m *mention, t time.Time) bool {
-	elected := o.leaders.at(t)
-	if !o.isSettled(t) || m.evicted.at(elected.at.Add(poll)).value {
-		return true
-	}
-	var last, lastOwn, lastLimited request
-	pushes := 0
-	for _, r := range o.requests {
-		if r.from.node != elected.value.node || r.at.After(t) {
-			continue
-		}
-		last = r
-		if r.outcome == limits {
-			lastLimited = r
-		}
-		if o.owners[r.topic] != m.to || r.isCall != m.isCall || !r.counts() || r.outcome == accepts && o.isDue(m, r.at) && !o.covers(r, m) {
-			continue // a push that leaves out a due message is no excuse for it
-		}
-		lastOwn = r
-		if r.outcome == accepts && !r.isCall {
-			pushes++
-			if m.to.hasRead(r.at, t) {
-				pushes = 0
-			}
-		}
-	}
-	return t.Sub(lastOwn.at) < intervalAfter(pushes) ||
-		last.outcome != accepts && t.Sub(last.at) < timeout+maxPause ||
-		last.at.Sub(lastLimited.at) <= slowPeriod && t.Sub(last.at) < slowGap
-}
-
-func filter[T any](all []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(v T) bool { return !keep(v) })
+	return kept
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -15,39 +16,71 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many seeds the randomized test runs; 0: one, and more with MONIKER_LONG=1")
-	firstSeed = flag.Uint64("from", 1, "the first of them")
+	seedCount = flag.Int("seeds", 0, "how many seeds the randomized tests run; 0: one, and more with MONIKER_LONG=1")
+	firstSeed = flag.Uint64("from", briefSeed, "the first of them")
 )
 
-// numFixedSeeds is the number of seeds, from 1, that a long run plays by default. Only these must judge enough mentions,
-// because another seed can have too few by chance.
-const numFixedSeeds = 20
+const (
+	// briefSeed has fewer rounds than the others, because every run of the tests plays it.
+	briefSeed = 0
+
+	// lastFixedSeed is the last seed that a long run plays by default. Only those seeds must judge enough, because
+	// another one can have too little by chance.
+	lastFixedSeed = 20
+)
 
 func TestUnreadMentionsArePushedAcrossRandomSeeds(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster for about ten minutes")
+	playSeeds(t, simulateChat, tally{covered: 20, suppressed: 10, called: 10})
+}
+
+// playSeeds judges a simulation for each seed. A run that counts less than want is invalid.
+func playSeeds(t *testing.T, simulate simulation, want tally) {
+	long.SkipIfShort(t, "it simulates a cluster for several minutes")
 	long.CollectGarbageLessOften()
-	for i := range cmp.Or(*seedCount, long.Size(0, 1, numFixedSeeds)) {
+	t.Parallel()
+	for i := range cmp.Or(*seedCount, long.Size(0, 1, 1+lastFixedSeed)) {
 		seed := *firstSeed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				r := &run{T: t, dice: newDice(seed, 0)}
 				defer r.printTraceOnFailure()
-				if enough := simulate(r, seed).judge(); !enough && seed <= numFixedSeeds {
-					t.Error("invalid run: too few mentions were judged")
+				o := simulate(r, seed)
+				o.judge()
+				t.Logf("%d mentions, %d pushes: %v", len(o.mentions), len(o.requests), o.tally)
+				for _, v := range o.violations {
+					t.Errorf("%s: %s", v.rule, v.details)
+				}
+				for _, name := range slices.Sorted(maps.Keys(want)) {
+					if least := minimum(want[name], seed); o.tally[name] < least {
+						t.Errorf("invalid run: %d %s, want at least %d", o.tally[name], name, least)
+					}
 				}
 			})
 		})
 	}
 }
 
-// simulate injects a failover, an outage of ntfy and a loss of the majority, in random order. More faults may overlap
-// them. It returns the record of the run.
-func simulate(r *run, seed uint64) *oracle {
-	server := &ntfy{}
-	nodes := startNodes(r, server)
+// minimum returns how many cases a seed must judge, given that number for a full run.
+func minimum(full int, seed uint64) int {
+	switch {
+	case seed == briefSeed:
+		return min(full, 3)
+	case seed > lastFixedSeed:
+		return 0
+	}
+	return full
+}
+
+// simulation plays one seed, and returns the record of the run.
+type simulation func(r *run, seed uint64) *oracle
+
+// simulateChat injects a failover, an outage of ntfy and a loss of the majority, in random order. More faults may overlap
+// them.
+func simulateChat(r *run, seed uint64) *oracle {
+	nodes := startNodes(r)
 	defer nodes.close()
-	users := newChat(r, nodes)
+	users := newChat(r, nodes, []string{"#ops", "#dev", privateRoom}, "alice", "bob", "carol", "dave", "erin", "frank")
 	chatFor := func(d time.Duration) {
 		for end := time.Now().Add(d); time.Now().Before(end); {
 			if nodes.serving() != nil {
@@ -57,16 +90,20 @@ func simulate(r *run, seed uint64) *oracle {
 		}
 	}
 	outage := func(b behaviour) func() {
-		return func() {
-			r.record("ntfy: %s", b)
-			server.behave(b)
-		}
+		return func() { nodes.setNtfy(b, nodes.cluster.Nodes...) }
 	}
 	failovers := []func(){nodes.killLeader, nodes.restartLeader, nodes.isolateLeader}
 	outages := []func(){outage(refuses), outage(hangs), outage(fails), outage(limits), outage(losesAnswer)}
 	kinds := [][]func(){failovers, outages, {nodes.killFollowers, nodes.isolateAll}}
 	plan := newDice(seed, 1) // separate from the users' choices, whose number depends on the scheduling
-	for round, kind := range plan.rng.Perm(len(kinds)) {
+	rounds := plan.rng.Perm(len(kinds))
+	if seed == briefSeed {
+		rounds = []int{0}
+	}
+	for round, kind := range rounds {
+		if round == 1 && seed%2 == 0 { // a follower stands in
+			nodes.setNtfy(pick(plan, failures), nodes.awaitLeader())
+		}
 		chatFor(plan.between(time.Minute, 2*time.Minute))
 		users.call() // the second call still waits for its push when the fault begins
 		nodes.wait(poll)
@@ -79,17 +116,17 @@ func simulate(r *run, seed uint64) *oracle {
 			}
 			chatFor(plan.between(0, 40*time.Second))
 		}
-		if round == 0 && seed%4 == 0 { // the fault lasts until messages are given up
+		if round == 0 && seed%4 == 0 && seed != briefSeed { // the fault lasts until messages are given up
 			nodes.wait(plan.between(giveUp-3*time.Minute, giveUp))
 		}
 		outage(accepts)()
 		nodes.heal()
 	}
-	if seed%10 == 0 { // an absent user's interval reaches its maximum
+	if seed%10 == 0 && seed != briefSeed { // an absent user's interval reaches its maximum
 		chatFor(3 * maxInterval)
 	}
 	nodes.wait(delay + maxPause)
-	return &oracle{run: r, mentions: users.mentions, owners: users.owners, leaders: nodes.leaders, requests: server.received()}
+	return newOracle(users)
 }
 
 type dice struct{ rng *rand.Rand }
@@ -109,6 +146,7 @@ type run struct {
 	*testing.T
 	dice
 	trace []string
+	plant bug // may be nil
 }
 
 func (r *run) must(err error) {
@@ -125,11 +163,13 @@ func (r *run) record(format string, args ...any) {
 func (r *run) printTraceOnFailure() {
 	if r.Failed() {
 		slices.Sort(r.trace)
-		r.Log("\n" + strings.Join(r.trace, "\n"))
+		r.Log("\n" + strings.Join(slices.Compact(r.trace), "\n"))
 	}
 }
 
 func stamp(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
 // timeline records the changes of a value.
 type timeline[T comparable] []change[T]
@@ -157,7 +197,27 @@ func (l timeline[T]) at(t time.Time) change[T] {
 
 // near reports whether ok holds for a value that was current at most d before or after t.
 func (l timeline[T]) near(t time.Time, d time.Duration, ok func(T) bool) bool {
-	return ok(l.at(t.Add(-d)).value) || slices.ContainsFunc(l, func(c change[T]) bool {
-		return c.at.Sub(t).Abs() <= d && ok(c.value)
+	return l.within(t.Add(-d), t.Add(d), ok)
+}
+
+// within reports whether ok holds for a value that was current at some time of a period.
+func (l timeline[T]) within(from, to time.Time, ok func(T) bool) bool {
+	return ok(l.at(from).value) || slices.ContainsFunc(l, func(c change[T]) bool {
+		return !c.at.Before(from) && !c.at.After(to) && ok(c.value)
 	})
+}
+
+// since returns from when on ok has held without a break until t.
+func (l timeline[T]) since(t time.Time, ok func(T) bool) time.Time {
+	start := t
+	for _, c := range slices.Backward(l) {
+		if c.at.After(t) {
+			continue
+		}
+		if !ok(c.value) {
+			break
+		}
+		start = c.at
+	}
+	return start
 }

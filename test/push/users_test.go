@@ -9,6 +9,7 @@ import (
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/ban"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
@@ -18,43 +19,47 @@ import (
 
 const messagesInMemory = 20 // for each place
 
-var rooms = []string{"#ops", "#dev", privateRoom}
-
 // chat issues the users' commands, and updates the model.
 type chat struct {
 	*run
 	model
 	nodes     *nodes
+	rooms     []string
 	moderator *user    // is in every room, and is never mentioned
 	users     []*user  // the first one never reads and changes nothing
 	undo      []func() // restores what users have lost or turned off, oldest first
 	serial    int
 }
 
-func newChat(r *run, ns *nodes) *chat {
-	c := &chat{run: r, nodes: ns, model: model{owners: map[string]*user{}}}
+func newChat(r *run, ns *nodes, rooms []string, nicks ...string) *chat {
+	c := &chat{run: r, nodes: ns, rooms: rooms, model: model{owners: map[string]*user{}}}
 	c.admin(fsm.SetSetting{Name: setting.RegistrationAuto, Value: 1})
 	c.admin(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: messagesInMemory})
 	c.admin(fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(time.Minute / time.Microsecond)}) // renewals take CPU time
 	c.moderator = c.newUser("mod")
-	for _, nick := range []string{"alice", "bob", "carol", "dave", "erin", "frank"} {
-		c.users = append(c.users, c.newUser(nick))
+	c.turnPushOn(c.moderator)
+	for _, nick := range nicks {
+		u := c.newUser(nick)
+		c.do(u, fsm.SetOwn{Name: profile.Keywords, Value: u.keyword()})
+		c.turnPushOn(u)
+		c.users = append(c.users, u)
 	}
-	c.do(c.moderator, fsm.SetPrivate{Room: privateRoom, On: true})
+	if slices.Contains(rooms, privateRoom) {
+		c.do(c.moderator, fsm.SetPrivate{Room: privateRoom, On: true})
+	}
 	return c
 }
 
+// newUser adds a member of every room, without push.
 func (c *chat) newUser(nick string) *user {
 	u := &user{
 		nick: nick, joined: map[string]time.Time{}, in: map[string]bool{}, silenced: map[string]bool{},
 		ignores: map[*user]bool{}, readTo: map[string]id.Event{},
 	}
 	c.allow(u)
-	for _, name := range rooms {
+	for _, name := range c.rooms {
 		c.join(u, name)
 	}
-	c.do(u, fsm.SetOwn{Name: profile.Keywords, Value: u.keyword()})
-	c.turnPushOn(u)
 	return u
 }
 
@@ -119,7 +124,7 @@ func (c *chat) act() {
 	case c.oneIn(20):
 		c.callUser(pick(c.dice, c.users), pick(c.dice, c.users))
 	case len(c.mentions) == 0 || !c.oneIn(3):
-		c.post(pick(c.dice, c.users), pick(c.dice, c.users), pick(c.dice, rooms))
+		c.post(pick(c.dice, c.users), pick(c.dice, c.users), pick(c.dice, c.rooms))
 	default:
 		m := pick(c.dice, c.mentions[max(0, len(c.mentions)-6):])
 		if m.to != c.users[0] && c.canAct(m.to, m) && c.canAct(m.from, m) {
@@ -135,8 +140,13 @@ func (c *chat) act() {
 
 func (c *chat) updateTimelines() {
 	c.nodes.awaitLeader().View(func(s *fsm.State) {
+		inMemory := map[string][]history.Message{}
 		for _, m := range c.mentions {
-			kept := s.History().Last(m.place, 2*messagesInMemory)
+			kept, ok := inMemory[m.place]
+			if !ok {
+				kept = s.History().Last(m.place, 2*messagesInMemory)
+				inMemory[m.place] = kept
+			}
 			m.evicted.set(len(kept) == 0 || kept[0].ID.After(m.id))
 			m.allowed.set(c.entryOf(m))
 		}
@@ -181,19 +191,29 @@ func (c *chat) post(from, to *user, place string) {
 	c.mentions = append(c.mentions, m)
 }
 
-// call calls a room. A call that comes too soon counts as @here, which mentions none of the users, who are offline.
+// call calls a room. On an open server, a call that comes too soon counts as @here, which mentions none of the users,
+// who are offline. A closed server has no interval.
 func (c *chat) call() {
-	place, text := pick(c.dice, rooms), fmt.Sprint("@all text", c.next())
+	place, text := pick(c.dice, c.rooms), fmt.Sprint("@all text", c.next())
 	posted := time.Now()
 	at := c.do(c.moderator, fsm.Post{Room: place, Text: text, Form: fsm.Here | fsm.Call})
 	isCall := fsm.Query(c.nodes.awaitLeader().View, func(s *fsm.State) bool { return s.History().Last(place, 1)[0].Call })
-	if !isCall {
-		return
+	if isCall || c.allowlist {
+		c.addCall(mention{id: at, from: c.moderator, place: place, text: text, posted: posted}, c.users...)
+		c.updateTimelines()
 	}
-	for _, u := range c.users {
-		c.mentions = append(c.mentions, &mention{id: at, from: c.moderator, to: u, place: place, text: text, isCall: true, posted: posted})
+}
+
+// addCall records a call for each of its recipients, and returns those mentions.
+func (c *chat) addCall(call mention, recipients ...*user) (added []*mention) {
+	for _, u := range recipients {
+		m := call
+		m.to, m.isCall = u, true
+		m.allowed.set(c.entryOf(&m))
+		added = append(added, &m)
 	}
-	c.updateTimelines()
+	c.mentions = append(c.mentions, added...)
+	return added
 }
 
 // callUser sends a direct message that asks for a call. Only a closed server makes it a call, so an open one is usually
