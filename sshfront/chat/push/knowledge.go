@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"net/http"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 
 const (
 	missesUntilFailing = 2
-	sameMoment         = time.Second // a push that was accepted so shortly before a request shows that the token is valid
+	sameMoment         = time.Second // a push that is accepted so close to a 403 shows that the token was valid
 
 	checkInterval        = time.Minute
 	urgentCheckInterval  = 5 * time.Second
@@ -37,9 +36,14 @@ type knowledge struct {
 	limitedUntil time.Time
 
 	// A user can reserve their topic at ntfy. It then gets 403 among accepted pushes, which is no fault of the node.
-	accepted      time.Time // the last push that ntfy has accepted
-	deniedTopic   string    // the last topic that has got 403 since then
-	reservedTopic string
+	accepted time.Time // the last push that ntfy has accepted
+	denied   denial    // the last 403 since then
+	reserved denial    // the last 403 among accepted pushes; it excuses the retries of that push
+}
+
+type denial struct {
+	topic string
+	at    time.Time
 }
 
 // isMiss reports whether a request has not got through to a working ntfy server that knows the token.
@@ -82,21 +86,24 @@ func (k knowledge) failsDespiteChecks(o observation) bool {
 // afterAccepted forgets all failures, except that one other topic is denied. A limit stays, because the limiter goes on
 // pacing the requests.
 func (k knowledge) afterAccepted(o observation) knowledge {
-	reserved := cmp.Or(k.deniedTopic, k.reservedTopic)
-	if reserved == o.topic {
-		reserved = ""
+	next := knowledge{accepted: o.at, reserved: k.reserved, limitedUntil: k.limitedUntil}
+	if o.began.Sub(k.denied.at) < sameMoment {
+		next.reserved = k.denied
 	}
-	return knowledge{accepted: o.at, reservedTopic: reserved, limitedUntil: k.limitedUntil}
+	if next.reserved.topic == o.topic {
+		next.reserved = denial{}
+	}
+	return next
 }
 
 func (k knowledge) afterDenial(o observation) knowledge {
-	if o.topic == k.reservedTopic {
+	if o.topic == k.reserved.topic && o.at.Sub(k.reserved.at) <= MaxAge {
 		return k
 	}
-	isAmongAccepted := k.deniedTopic == "" && o.began.Sub(k.accepted) < sameMoment
-	k.deniedTopic = o.topic
+	isAmongAccepted := k.denied.topic == "" && o.began.Sub(k.accepted) < sameMoment
+	k.denied = denial{o.topic, o.at}
 	if isAmongAccepted {
-		k.reservedTopic = o.topic
+		k.reserved = k.denied
 		return k
 	}
 	return k.afterRefusal(o)

@@ -90,6 +90,8 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 		{story: "b:200 a:403 b:403", state: failing, cause: "--push-token"},
 		{story: "a:403 b:200 1m a:403", state: working},
 		{story: "b:200 a:403 1m a:200 1m a:403", state: failing, cause: "--push-token"},
+		{story: "a:403 1m b:200 1m a:403", state: failing, cause: "--push-token"},
+		{story: "b:200 a:403 16m a:403", state: failing, cause: "--push-token"},
 		{story: "b:200 2s a:403", state: failing, cause: "--push-token"},
 
 		{story: "a:429 check:200 4m", state: limited, cause: "limit"},
