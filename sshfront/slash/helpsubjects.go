@@ -25,7 +25,7 @@ func explainCalls(c Call) string {
 	return c.wrapText(c.Lang.Text("@all in a message calls the room. Members with push get it on their phone within a minute. "+
 		"You are told whom to phone, also if pushes fail, and /rollcall shows who has answered.")) + "\n" +
 		c.wrapText(c.Lang.Text("To answer a call, write in its room or in the room that it names, or send the caller a DM. "+
-			"A script's message is no answer. @here alerts only connected members. See also /help push"))
+			"@here alerts only connected members. See also /help push"))
 }
 
 func explainPush(c Call) string {

@@ -13,7 +13,7 @@ const (
 	maxValues = 16_000   // max total elements of all JSON arrays and objects, including unknown fields
 	maxReads  = 4000     // max read positions in Shown.Reads
 	maxRows   = 1000     // max entries in the prompt history, and max rows in each part of the screen
-	maxLines  = 128      // max entries in State.Drafts, in Who.Sessions and in each list of State.Typed
+	maxLines  = 128      // max entries in State.Drafts, in State.Calls, in Who.Sessions and in each list of State.Typed
 	maxText   = 64 << 10 // max bytes of a line or a row
 	maxName   = 1 << 10  // max bytes of a nickname, a place name or an ID
 )
@@ -64,6 +64,7 @@ func (s State) oversizedField() string {
 	longRead := func(r Read) bool { return anyLongerThan(maxName, r.Place) }
 	longLine := func(l Line) bool { return anyLongerThan(maxName, l.ID, l.Key) || anyLongerThan(maxText, l.Text) }
 	longDraft := func(d Draft) bool { return anyLongerThan(maxName, d.Place) || exceedsLineLimits(maxRows, d.Lines) }
+	longCall := func(c Call) bool { return anyLongerThan(maxName, c.Place) }
 	who := s.Who
 	where := s.Where
 	shown := s.Shown
@@ -84,6 +85,8 @@ func (s State) oversizedField() string {
 		return "live"
 	case s.Drafts != nil && (len(*s.Drafts) > maxLines || slices.ContainsFunc(*s.Drafts, longDraft)):
 		return "drafts"
+	case s.Calls != nil && (len(*s.Calls) > maxLines || slices.ContainsFunc(*s.Calls, longCall)):
+		return "calls"
 	case s.History != nil && exceedsLineLimits(maxRows, *s.History):
 		return "history"
 	case s.Search != nil && (anyLongerThan(maxText, s.Search.Typed) || anyLongerThan(maxName, s.Search.Place) || len(s.Search.Hits) > maxRows):

@@ -59,7 +59,7 @@ type base struct {
 	view     view
 	selector messageSelector
 
-	callWatches callWatches
+	calls ownCalls
 
 	id                  id.Session  // the cluster session under which the queued lines were typed
 	outage              host.Outage // the outage that the user has been notified of

@@ -26,6 +26,7 @@
 //	script.go      handles clients with a pty that end their lines with line feeds
 //	runner.go      sends messages and runs commands, one at a time
 //	roll.go        follows the user's own call, and prints its roll or that pushes fail
+//	owncalls.go    lists the calls that are being followed
 //	reconciler.go  reacts to a new session ID, a rename, a lost room or a kick
 //	suspension.go  detaches an unresponsive client, and reattaches it later
 //	codes.go       redeems a code that adds the key to another user

@@ -229,6 +229,7 @@ func (l *loginFlow) completeLogin() {
 	}
 	l.idle.clearStaleAway(l.previousLogin.Left)
 	l.idle.start(time.Now())
+	l.resumeCallWatches()
 }
 
 // handleClaimRefusal shows why a nickname claim was refused. A session without a nickname then prompts for another

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"time"
 
 	"moniker/fsm"
@@ -11,6 +10,8 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/terminal/resume"
+	"moniker/sshfront/text/fsmtime"
 )
 
 // ownCallWatch is how long a terminal follows its user's call. It must exceed the minute for which a phone can delay
@@ -29,69 +30,66 @@ func (b *base) watchOwnCall(accepted chat.Change, message id.Event) {
 	if place == "" {
 		place = room.Conversation(b.client.Identity(), post.Owner)
 	}
-	actor := b.user.Actor().WithPlace(place)
-	var call history.Message
-	actor.View(func(st *fsm.State) { call, _ = st.History().Find(place, message) })
-	if !call.Call { // The call was refused, or the room keeps no messages and therefore has neither pushes nor a roll.
-		return
-	}
-	ctx, stop := b.callWatches.replace(b.ctx, place)
-	if post.Room == "" {
-		b.watchDirectCall(ctx, actor, call)
-	} else {
-		b.watchRoomCall(ctx, stop, actor, call.ID)
+	b.watchCall(resume.Call{Place: place, ID: message}, b.user.Actor().PushState())
+}
+
+// resumeCallWatches follows the calls that the terminal was following on another node. It may repeat a warning.
+func (b *base) resumeCallWatches() {
+	for _, ref := range b.calls.takeRestored() {
+		b.watchCall(ref, pushstate.Unknown)
 	}
 }
 
-// watchRoomCall prints the roll when all have answered or the time is up, and before that whenever pushes get worse.
-// It prints nothing once the caller has deleted the call or left the room.
-func (b *base) watchRoomCall(ctx context.Context, stop func(), actor chat.Actor, call id.Event) {
-	told := actor.PushState()
-	b.tasks.Go(func() {
-		host.WatchPushes(ctx, actor, told, ownCallWatch, func(pushstate.State) {
-			if roll, err := actor.Roll(call); err == nil && len(roll.Missing) > 0 {
-				b.inbox.post(func() { b.showRoll(roll) })
-			}
+// watchCall follows a call for the rest of ownCallWatch. told is the state of pushes that the user knows.
+func (b *base) watchCall(ref resume.Call, told pushstate.State) {
+	var call history.Message
+	var age id.Duration
+	b.host.View(func(st *fsm.State) {
+		call, _ = st.History().Find(ref.Place, ref.ID)
+		age = id.Duration(st.Clock() - call.Wall)
+	})
+	// A call is not found if it was refused, or if its room keeps no messages and therefore has neither pushes nor a roll.
+	if !call.Call || call.From != b.client.Identity() {
+		return
+	}
+	actor := b.user.Actor().WithPlace(ref.Place)
+	left := ownCallWatch - fsmtime.ToDuration(age)
+	ctx := b.calls.add(b.ctx, ref)
+	end := func() { b.inbox.post(func() { b.calls.remove(ref) }) }
+	if call.To != "" {
+		b.tasks.Go(func() {
+			defer end()
+			host.WatchPushes(ctx, actor, told, left, func(pushes pushstate.State) { b.warnOfDirectCall(actor, call, pushes) })
 		})
+		return
+	}
+	b.tasks.Go(func() {
+		host.WatchPushes(ctx, actor, told, left, func(pushstate.State) { b.warnOfRoomCall(actor, call.ID) })
 	})
 	b.tasks.Go(func() {
-		defer stop()
-		roll, err := host.AwaitRoll(ctx, actor, call, ownCallWatch)
+		defer end()
+		roll, err := host.AwaitRoll(ctx, actor, call.ID, left)
 		if err == nil && len(roll.Answered)+len(roll.Missing) > 0 {
 			b.inbox.post(func() { b.showRoll(roll) })
 		}
 	})
 }
 
-// watchDirectCall prints a warning whenever pushes get worse, unless the recipient has answered.
-func (b *base) watchDirectCall(ctx context.Context, actor chat.Actor, call history.Message) {
-	told := actor.PushState()
-	b.tasks.Go(func() {
-		host.WatchPushes(ctx, actor, told, ownCallWatch, func(pushes pushstate.State) {
-			if warning := actor.DirectCallWarning(call, pushes); warning != "" {
-				b.inbox.post(func() { b.screen.ShowResponse(warning) })
-			}
-		})
-	})
+// warnOfRoomCall prints the roll, unless all have answered, or the caller has deleted the call or left the room.
+func (b *base) warnOfRoomCall(actor chat.Actor, call id.Event) {
+	if roll, err := actor.Roll(call); err == nil && len(roll.Missing) > 0 {
+		b.inbox.post(func() { b.showRoll(roll) })
+	}
+}
+
+// warnOfDirectCall prints a warning, unless the recipient has answered.
+func (b *base) warnOfDirectCall(actor chat.Actor, call history.Message, pushes pushstate.State) {
+	if warning := actor.DirectCallWarning(call, pushes); warning != "" {
+		b.inbox.post(func() { b.screen.ShowResponse(warning) })
+	}
 }
 
 func (b *base) showRoll(roll chat.Roll) {
 	b.timeline.CatchUp() // The last answer must appear above the roll.
 	b.screen.ShowResponse(roll.Text(b.screen.Prefs.Lang, b.screen.FormatTime))
-}
-
-// callWatches has, for each place that the user has called, the function that stops following the last call.
-type callWatches map[string]context.CancelFunc
-
-// replace stops following the earlier call of a place, and returns the context for following a new call.
-func (w *callWatches) replace(parent context.Context, place string) (context.Context, context.CancelFunc) {
-	if *w == nil {
-		*w = callWatches{}
-	}
-	if stop := (*w)[place]; stop != nil {
-		stop()
-	}
-	ctx, stop := context.WithCancel(parent)
-	(*w)[place] = stop
-	return ctx, stop
 }

@@ -36,15 +36,16 @@ func (n *night) OfVoters() map[string]pushstate.Report {
 	return map[string]pushstate.Report{"n2": {State: n.pushes.Load().(pushstate.State)}}
 }
 
+func (n *night) configure(c *sshfront.Config) {
+	c.PushReports = n
+	c.Health = func() host.Health { return host.Health{State: host.Serving, Leader: "n2"} }
+}
+
 func withNight(t *testing.T, name string, pushes pushstate.State, test func(*night)) {
 	t.Run(name, func(t *testing.T) {
 		n := &night{}
 		n.pushes.Store(pushes)
-		configure := func(c *sshfront.Config) {
-			c.PushReports = n
-			c.Health = func() host.Health { return host.Health{State: host.Serving, Leader: "n2"} }
-		}
-		fronttest.WithConfiguredFixture(t, configure, func(f *fronttest.Fixture) {
+		fronttest.WithConfiguredFixture(t, n.configure, func(f *fronttest.Fixture) {
 			n.Fixture = f
 			f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol", "dave", "erin")...)
 			f.JoinRoom("dave", "ops")
