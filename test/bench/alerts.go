@@ -55,12 +55,7 @@ func (s alertStorm) measure(b *bench) (took time.Duration, err error) {
 }
 
 func (s alertStorm) run(g *processGroup, ntfy *slowNtfy) (time.Duration, error) {
-	bot, err := dial(g.clientAddr(1), alertBotNick, nil)
-	if err != nil {
-		return 0, err
-	}
-	defer bot.Close()
-	if err := sendAlerts(bot, s.before); err != nil {
+	if err := sendAlerts(g.clientAddr(1), s.before); err != nil {
 		return 0, err
 	}
 	person, err := dial(g.clientAddr(2), callerNick, nil)
@@ -69,7 +64,7 @@ func (s alertStorm) run(g *processGroup, ntfy *slowNtfy) (time.Duration, error) 
 	}
 	defer person.Close()
 	stormEnded := make(chan error)
-	go func() { stormEnded <- sendAlerts(bot, s.after) }()
+	go func() { stormEnded <- sendAlerts(g.clientAddr(1), s.after) }()
 
 	began := time.Now()
 	err = callLobby(person, callText)
@@ -80,8 +75,23 @@ func (s alertStorm) run(g *processGroup, ntfy *slowNtfy) (time.Duration, error) 
 	return took, errors.Join(err, <-stormEnded)
 }
 
-func sendAlerts(bot *ssh.Client, count int) error {
-	for i := range count {
+func sendAlerts(addr string, count int) error {
+	const perConnection = 100 // a node limits the rate of each connection's requests
+	for first := 0; first < count; first += perConnection {
+		if err := sendAlertsInOneConnection(addr, first, min(first+perConnection, count)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sendAlertsInOneConnection(addr string, first, end int) error {
+	bot, err := dial(addr, alertBotNick, nil)
+	if err != nil {
+		return err
+	}
+	defer bot.Close()
+	for i := first; i < end; i++ {
 		if err := callLobby(bot, fmt.Sprint("firing: alert ", i)); err != nil {
 			return err
 		}
