@@ -10,6 +10,7 @@ import (
 const (
 	missesUntilFailing = 2
 	sameMoment         = time.Second // a push that is accepted so close to a 403 shows that the token was valid
+	timeoutCounts      = 2 * minInterval
 
 	checkInterval        = time.Minute
 	urgentCheckInterval  = 5 * time.Second
@@ -65,7 +66,11 @@ func (k knowledge) after(o observation) knowledge {
 		return k.afterAccepted(o)
 	case o.status == http.StatusTooManyRequests:
 		k.limitedUntil = o.at.Add(refillTime)
-	case o.isMiss() && !k.failsDespiteChecks(o):
+	case o.isMiss() && k.misses == 0 && k.pushMissed: // Only pushes fail, so a good check must not hide that.
+		return k.afterRefusal(o)
+	case o.isMiss() && k.misses == 0 && o.at.Sub(o.began) >= requestTimeout:
+		return k.afterTimeout(o)
+	case o.isMiss():
 		k.misses++
 		k.miss = o.answer
 		k.pushMissed = true
@@ -75,12 +80,6 @@ func (k knowledge) after(o observation) knowledge {
 		return k.afterRefusal(o)
 	}
 	return k
-}
-
-// failsDespiteChecks reports whether a missed push counts as a refusal, because a good check would hide it. That is so
-// for the second one in a row, and for one that has timed out, whose phone gets the next attempt only in a minute.
-func (k knowledge) failsDespiteChecks(o observation) bool {
-	return k.misses == 0 && (k.pushMissed || o.at.Sub(o.began) >= requestTimeout)
 }
 
 // afterAccepted forgets all failures, except that one other topic is denied. A limit stays, because the limiter goes on
@@ -97,16 +96,25 @@ func (k knowledge) afterAccepted(o observation) knowledge {
 }
 
 func (k knowledge) afterDenial(o observation) knowledge {
-	if o.topic == k.reserved.topic && o.at.Sub(k.reserved.at) <= MaxAge {
-		return k
-	}
-	isAmongAccepted := k.denied.topic == "" && o.began.Sub(k.accepted) < sameMoment
-	k.denied = denial{o.topic, o.at}
-	if isAmongAccepted {
+	switch {
+	case k.denied.topic == "" && o.began.Sub(k.accepted) < sameMoment:
+		k.denied = denial{o.topic, o.at}
 		k.reserved = k.denied
 		return k
+	case o.topic == k.reserved.topic && o.at.Sub(k.reserved.at) <= MaxAge:
+		return k
 	}
+	k.denied = denial{o.topic, o.at}
 	return k.afterRefusal(o)
+}
+
+// afterTimeout counts a push that has timed out among good checks at once, because its retry comes only after a minute.
+// It does not count for long, because the user may read the message, and then no retry shows that pushes work.
+func (k knowledge) afterTimeout(o observation) knowledge {
+	k.refusal = o.answer
+	k.refusedUntil = o.at.Add(timeoutCounts)
+	k.pushMissed = true
+	return k
 }
 
 func (k knowledge) afterRefusal(o observation) knowledge {

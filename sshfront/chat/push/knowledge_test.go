@@ -70,6 +70,8 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 		{story: "a:504 check:200 a:504 check:200 14m", state: failing, cause: "HTTP 504"},
 		{story: "a:504 check:200 a:504 15m", state: working},
 		{story: "a:hang check:200", state: failing, cause: "cannot be reached"},
+		{story: "a:hang 2m", state: working},
+		{story: "a:hang 50s a:hang 14m", state: failing, cause: "cannot be reached"},
 		{story: "a:hang a:200", state: working},
 		{story: "a:hang check:0 check:0 check:200", state: working},
 		{story: "a:500 check:0 check:0 check:200", state: failing, cause: "HTTP 500"},
@@ -92,6 +94,7 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 		{story: "b:200 a:403 1m a:200 1m a:403", state: failing, cause: "--push-token"},
 		{story: "a:403 1m b:200 1m a:403", state: failing, cause: "--push-token"},
 		{story: "b:200 a:403 16m a:403", state: failing, cause: "--push-token"},
+		{story: "b:200 a:403 10m b:200 a:403 6m a:403", state: working},
 		{story: "b:200 2s a:403", state: failing, cause: "--push-token"},
 
 		{story: "a:429 check:200 4m", state: limited, cause: "limit"},

@@ -19,36 +19,15 @@ type idleTracker struct {
 	*base
 	lastInput time.Time // time of the last keypress
 	next      time.Time // when to check again
-	isIdle    bool      // at the last check, and no key has followed
 	reported  bool      // the cluster has recorded the session as idle
 	inFlight  bool      // a report is in flight
 	away      string    // text for the status row, such as "away 9 min"
 }
 
-// start starts the idle timer after the session has claimed a nickname. An idle terminal stays idle when it reconnects,
-// because a caller would otherwise count on a user who sleeps.
+// start starts the idle timer after the session has claimed a nickname.
 func (i *idleTracker) start(now time.Time) {
-	if !i.isIdle {
-		i.lastInput = now
-	}
-	i.reported = false
+	i.lastInput, i.reported = now, false
 	i.check(now)
-}
-
-// save returns the value of resume.State.Idle.
-func (i *idleTracker) save() int64 {
-	if !i.isIdle {
-		return 0
-	}
-	return i.lastInput.UnixMilli()
-}
-
-// restore takes a result of save on another node.
-func (i *idleTracker) restore(saved int64, now time.Time) {
-	if lastKey := time.UnixMilli(saved); saved > 0 && lastKey.Before(now) {
-		i.lastInput = lastKey
-		i.isIdle = true
-	}
 }
 
 // clearStaleAway clears the /away status of a user who disconnected more than a grace period ago. The status normally
@@ -67,7 +46,6 @@ func (i *idleTracker) clearStaleAway(left id.Wall) {
 // keyPressed records activity and, if the session was idle, reports that it is active again.
 func (i *idleTracker) keyPressed(now time.Time) {
 	i.lastInput = now
-	i.isIdle = false
 	if i.reported && !i.inFlight {
 		i.reportIdleState(now, false)
 	}
@@ -89,16 +67,16 @@ func (i *idleTracker) check(now time.Time) {
 		i.away, changes = slash.AbsenceIn(i.screen.Prefs.Lang, st, i.client.Identity())
 	})
 	left := limit - now.Sub(i.lastInput)
-	i.isIdle = left <= 0
+	isIdle := left <= 0
 	i.next = now.Add(left)
-	if i.isIdle {
+	if isIdle {
 		i.next = now.Add(idleRetryDelay)
 	}
 	if next := fsmtime.ToDuration(changes); i.away != "" && (next < left || i.reported) {
 		i.next = now.Add(next)
 	}
-	if !i.inFlight && i.isIdle != i.reported && !(i.isIdle && i.mustHoldInput()) {
-		i.reportIdleState(now, i.isIdle)
+	if !i.inFlight && isIdle != i.reported && !(isIdle && i.mustHoldInput()) {
+		i.reportIdleState(now, isIdle)
 	}
 }
 
