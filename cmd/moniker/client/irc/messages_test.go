@@ -174,6 +174,7 @@ func TestMarkReadCommandReturnsActualPosition(t *testing.T) {
 func TestMarkReadStopsBeforeRecentCallAndPostDoesNot(t *testing.T) {
 	r := newReadFixture(t)
 	alice, _ := r.connectAlice(modernCaps)
+	alice.sync("MODE #ops +o bob") // on a public server, only moderators can call
 	r.bob.sync("PRIVMSG #ops :plain")
 	posted := time.Now()
 	rig.Eventually(t, testTimeout, "the call gets a time of its own", func() bool { return time.Since(posted) > time.Millisecond })
@@ -183,9 +184,7 @@ func TestMarkReadStopsBeforeRecentCallAndPostDoesNot(t *testing.T) {
 	plain, call := lines[len(lines)-2], lines[len(lines)-1]
 	alice.sendAndExpect(markAll, formatMarkReadCommand(plain))
 	alice.sync("PRIVMSG #ops :coming")
-	if marker := alice.sync("MARKREAD #ops")[0]; marker < formatMarkReadCommand(call) {
-		t.Errorf("after her post: %q, but the call is %q", marker, call)
-	}
+	alice.sendAndExpect("MARKREAD #ops", formatMarkReadCommand(call))
 }
 
 func TestNoticeAtSizeLimitIsSplitWithoutLoss(t *testing.T) {
