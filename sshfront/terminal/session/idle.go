@@ -24,9 +24,13 @@ type idleTracker struct {
 	away      string    // text for the status row, such as "away 9 min"
 }
 
-// start starts the idle timer after the session has claimed a nickname.
+// start starts the idle timer after the session has claimed a nickname. A terminal that reconnects keeps its last key,
+// because a caller would otherwise count on a user who sleeps.
 func (i *idleTracker) start(now time.Time) {
-	i.lastInput, i.reported = now, false
+	if i.lastInput.IsZero() {
+		i.lastInput = now
+	}
+	i.reported = false
 	i.check(now)
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/fsm/id"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/fronttest"
 )
@@ -29,12 +30,13 @@ func TestCallerIsWarnedAndGetsRollAfterMoveToAnotherNode(t *testing.T) {
 		alice := n.startChat("alice")
 		alice.Type("@all db2 is down\r/call dave wake up\r")
 		alice.WaitForText("Called dave.")
+		n.Cluster.AdvanceAndRenew(id.Minute)
 		n.move(alice, "n1", "n2")
 		n.pushes.Store(pushstate.Failing)
 		alice.WaitForText("Phone dave.")
 		alice.WaitForText("Phone them: dave, erin.")
 		countRolls := func() int { return strings.Count(alice.Out.String(), "0 of 4 have answered") }
-		n.Wait(2 * time.Minute)
+		n.Wait(time.Minute)
 		n.AssertEqual("rolls", countRolls(), 2)
 
 		n.move(alice, "n2", "n1")
@@ -54,5 +56,11 @@ func TestIdleTerminalStaysIdleAfterMoveToAnotherNode(t *testing.T) {
 		n.WaitIdle()
 		n.move(erin, "n2", "n1")
 		n.RunCommand("send --call @erin again").AssertExited(0, `Called erin\.`)
+
+		erin.MakeNodeUnreachable("n1") // before she has become idle
+		n.Wait(6 * time.Minute)
+		erin.MakeNodeReachable("n2")
+		n.Wait(time.Minute)
+		n.RunCommand("send --call @erin once more").AssertExited(0, "erin is away")
 	})
 }
