@@ -154,6 +154,9 @@ func (s *retrySim) injectFaults(r *rand.Rand) {
 		for fault() == "hang" {
 			time.Sleep(time.Second)
 		}
+		if request.Do != "say" { // the query for the rooms, which another goroutine sends
+			return nil
+		}
 		for line := range strings.SplitSeq(request.Text, "\n") {
 			s.sends[line] = append(s.sends[line], began)
 		}
