@@ -97,6 +97,7 @@ const (
 	KindSetPush
 	KindRetireKey
 	KindDisownKey
+	KindTap
 	kindEnd // the number of kinds plus one; keep it last
 )
 
@@ -201,6 +202,7 @@ var commandSpecs = [...]struct {
 	KindSetPush:           {SetPush{}, 5},
 	KindRetireKey:         {RetireKey{}, 6},
 	KindDisownKey:         {DisownKey{}, 6},
+	KindTap:               {Tap{}, 8},
 }
 
 // spec returns an empty command of kind k and its feature level, or nil if this version does not know k.

@@ -343,7 +343,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 			Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
-			PushFailure:   pushFailureJSON(pushFailure(n)),
+			PushFailure:   pushFailureToJSON(pushFailure(n)),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

@@ -15,6 +15,10 @@ type pushFailureJSON struct {
 	Cause string          `json:"cause"`
 }
 
+func pushFailureToJSON(r pushstate.Report) pushFailureJSON {
+	return pushFailureJSON{State: r.State, Cause: r.Cause}
+}
+
 // pushFailure returns the report of a voter whose pushes fail or are limited. It returns the zero value for any other
 // node. Non-voters do not count, because they never push a call.
 func pushFailure(n cluster.NodeStatus) pushstate.Report {

@@ -30,6 +30,8 @@ type Config struct {
 	PushURL       string            // the ntfy server, without a path or a final slash; if empty, the node makes no requests
 	PushToken     string            // access token for the ntfy server; may be empty
 	PushTransport http.RoundTripper // defaults to http.DefaultTransport
+	PushText      bool              // a call in an open room is pushed with its text
+	ClusterID     string            // names the topic for taps if there is no PushToken
 	PushOff       bool              // the node has no PushURL on purpose
 	PushReports   PushReports       // if nil, the node knows no report, and pushes while it leads
 }

@@ -29,6 +29,10 @@ func (s State) IsTrouble() bool { return s == Limited || s == Failing }
 type Report struct {
 	State State
 	Cause string // tells operators why the state is Limited or Failing
+
+	// ClosedTopic is the topic for taps if the node has tried it in vain, so that its calls have no button. It does not
+	// affect State. Only operators may see it.
+	ClosedTopic string
 }
 
 // Choose returns the node that pushes and its state, given the reports of the voters that are in the majority. That

@@ -1,0 +1,131 @@
+package fsm
+
+import (
+	"strconv"
+
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/room"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// ComingText is the text of the emote that a tap posts.
+const ComingText = "is coming"
+
+// IsComing reports whether a message says that its author is coming, whether it was tapped or typed.
+func IsComing(m *history.Message) bool { return m.Emote && m.Text == ComingText }
+
+// Tap posts ComingText for a user who has tapped the button in the push of a call. It is the only message without a
+// session, and it is no login. The user's push topic takes the place of the fencing token, so a tap changes nothing once
+// that topic is replaced or exposed. Any number of nodes may propose a tap, and it posts once.
+//
+// The proposer has checked that Call is a call in Place, because the state may no longer have that message.
+type Tap struct {
+	Who   id.Identity
+	Topic string // the push topic to which the button was sent
+	Place string // a room or a conversation
+	Call  id.Event
+}
+
+// Kind implements Command.
+func (Tap) Kind() Kind { return KindTap }
+
+func (c Tap) serializeFields(x *wire.Coder) Command {
+	wire.String(x, &c.Who, lease.MaxIdentity)
+	wire.String(x, &c.Topic, maxShortString)
+	wire.String(x, &c.Place, maxPlace)
+	c.Call.Serialize(x)
+	return c
+}
+
+func (c Tap) run(t *tx) Answer {
+	e, a := t.eventOfTap(c)
+	if a.Code != OK || t.HasTapped(c.Who, c.Place, c.Call) {
+		return a
+	}
+	return okWithEvent(t.appendMessage(e, tapKey(c.Call)))
+}
+
+// MayTap reports whether the state accepts a tap. The tap still posts nothing if HasTapped is true.
+func (s *State) MayTap(c Tap) bool {
+	_, a := s.eventOfTap(c)
+	return a.Code == OK
+}
+
+// eventOfTap returns the message that a tap posts, or a refusal. Slow mode and a read-only room do not stop a tap,
+// because a user who may write there has asked for an answer.
+func (s *State) eventOfTap(c Tap) (e turn.Event, _ Answer) {
+	if a, newer := RefuseNewer(c, s.meta.level); newer {
+		return e, a
+	}
+	prefs := s.profiles.OfUser(c.Who)
+	author, hasNick := s.nickOfAbsent(c.Who)
+	span, _ := s.Readable(c.Who, c.Place)
+	var denial Answer
+	switch {
+	case c.Topic == "", c.Topic != prefs.PushTopic, prefs.PushTopicExposed, !hasNick:
+		return e, refuse(Fenced)
+	case !s.MayLogIn(c.Who), s.LoginsSuspended():
+		return e, refuse(NotAllowed)
+	case !s.canRead(c.Who, c.Place):
+		return e, refuse(NotInRoom)
+	case !c.Call.After(span.After): // the call was in an earlier room of that name
+		return e, refuse(NotThere)
+	case s.isPostingDenied(c.Place, c.Who, &denial) && denial.Code != ReadOnly:
+		return e, denial
+	}
+	e = turn.Event{
+		Kind: turn.Said, Emote: true, Identity: c.Who, Token: author.Token,
+		Key: author.Key, Nick: author.Display, Text: ComingText, Place: c.Place,
+	}
+	if one, other, direct := room.Partners(c.Place); direct {
+		if other == c.Who {
+			other = one
+		}
+		caller, hasNick := s.nickOfAbsent(other)
+		if !hasNick {
+			return e, refuse(NoSuchNick)
+		}
+		e.To = other
+		e.ToNick = caller.Display
+	}
+	return e, Answer{Code: OK}
+}
+
+// nickOfAbsent returns the nickname for a user who acts or is addressed without a session. Of the nicknames that the
+// user owns, it prefers the team nickname, and then the one that was used last.
+func (s *State) nickOfAbsent(who id.Identity) (best lease.Ownership, found bool) {
+	user, _ := s.users.Get(who)
+	for _, key := range s.lease.Owned(who) {
+		switch n := s.lease.Row(key); {
+		case n.Team:
+			return n, true
+		case !found, n.Display == user.Nick:
+			best = n
+			found = true
+		}
+	}
+	return best, found
+}
+
+// HasTapped reports whether a user has said that they are coming after a call. It knows the messages in memory, and the
+// user's recent taps, even if their messages were edited, deleted or evicted.
+func (s *State) HasTapped(who id.Identity, place string, call id.Event) bool {
+	if _, tapped := s.users.FindPost(who, tapKey(call)); tapped {
+		return true
+	}
+	later := s.history.After(place, call)
+	for i := range later {
+		if later[i].From == who && IsComing(&later[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// tapKey returns the idempotency key of the tap for a call. Base 36 keeps it within users.MaxIdempotencyKey.
+func tapKey(call id.Event) string {
+	return "tap " + strconv.FormatUint(uint64(call.Index), 36) + "-" + strconv.FormatUint(uint64(call.Sub), 36)
+}
