@@ -74,6 +74,7 @@
 //	chat/push          sends calls and unread mentions to a phone
 //	chat/pushstate     says whether a node can ring phones, and which node does
 //	chat/pushtopic     creates the phone's address, and decides who has push
+//	chat/tap           lets a phone answer a call with a button
 //	chat/chathistory   reads messages from memory and the archive
 //	chat/search        finds old messages
 //	chat/export        writes a room or a user as JSON lines

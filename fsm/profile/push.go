@@ -32,12 +32,12 @@ func (t *Table) SetPushTopicExposed(tn *turn.Turn, who id.Identity, exposed bool
 	r.serializePushTopicExposed(tn.Journal.Put(table.ExposedPushTopics))
 }
 
-// AnyHasPushTopic reports whether some user in one shard (see lease.Groups) has a topic.
-func (t *Table) AnyHasPushTopic(group int) bool {
+// WithPushTopic returns the users in one shard (see lease.Groups) who have a topic, in no particular order.
+func (t *Table) WithPushTopic(group int) (all []Row) {
 	for r := range t.rows.Shard(group) {
 		if r.PushTopic != "" {
-			return true
+			all = append(all, r)
 		}
 	}
-	return false
+	return all
 }

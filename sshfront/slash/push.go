@@ -69,13 +69,19 @@ func describeSubscription(c Call) string {
 	if renewal != "" {
 		return address + "\n" + renewal
 	}
-	advice := c.Lang.Text("A push shows who wrote to you. /set push text adds the message.")
-	if prefs.Get(profile.Push) == profile.Text {
-		advice = c.Lang.Text("A push shows the message, so the ntfy server can read it.")
-	}
-	advice += "\n" + c.Lang.Text("After you subscribe, lock your phone and type /notify test.")
+	advice := describePushContent(c, prefs) + "\n" + c.Lang.Text("After you subscribe, lock your phone and type /notify test.")
 	if c.Kind.IsTerminal() { // The address comes last for a person, so that it fits on one screen with the QR code.
 		return advice + "\n" + address
 	}
 	return address + "\n" + advice
+}
+
+func describePushContent(c Call, prefs profile.Row) string {
+	switch {
+	case prefs.Get(profile.Push) == profile.Text:
+		return c.Lang.Text("A push shows the message, so the ntfy server can read it.")
+	case c.PushText:
+		return c.Lang.Text("A push shows who wrote to you, and the text of a call in an open room. /set push text adds every message.")
+	}
+	return c.Lang.Text("A push shows who wrote to you. /set push text adds the message.")
 }

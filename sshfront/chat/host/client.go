@@ -77,7 +77,8 @@ func (c *Client) Identity() id.Identity { return c.who }
 // Actor returns a chat.Actor for the client's user, with no nickname or place set.
 func (c *Client) Actor() chat.Actor {
 	return chat.Actor{
-		View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName, PushURL: c.host.PushURL,
+		View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName,
+		PushURL: c.host.PushURL, PushText: c.host.PushText,
 		Who: c.who, Key: c.key, Lang: c.Lang(), Pushes: c.host.pushes,
 	}
 }

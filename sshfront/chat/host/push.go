@@ -43,8 +43,8 @@ func newPusher(c Config) *push.Pusher {
 		return nil
 	}
 	return push.New(push.Config{
-		URL: c.PushURL, Token: c.PushToken, Transport: c.PushTransport,
-		View: c.Cluster.View, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: c.pushRole, RefreshRole: c.PushReports.Refresh,
+		URL: c.PushURL, Token: c.PushToken, Transport: c.PushTransport, CallText: c.PushText, ClusterID: c.ClusterID,
+		Cluster: c.Cluster, Feed: c.Cluster.Feed(), Archive: c.Archive, Role: c.pushRole, RefreshRole: c.PushReports.Refresh,
 		Now: c.Now, Logger: c.Logger.Named("push"),
 	})
 }
@@ -86,7 +86,7 @@ func (h *Host) PushReport() pushstate.Report {
 	return pushstate.Report{State: pushstate.Off}
 }
 
-// RunPushes sends the node's pushes and keeps PushReport current, until ctx ends.
+// RunPushes sends the node's pushes, proposes the taps and keeps PushReport current, until ctx ends.
 func (h *Host) RunPushes(ctx context.Context) {
 	switch {
 	case h.pusher != nil:
@@ -117,7 +117,7 @@ func (h *Host) watchPushAddresses(ctx context.Context) {
 // hasPushAddresses reads the profiles in groups, so that it does not lock the state for long.
 func (h *Host) hasPushAddresses() bool {
 	for group := range lease.Groups {
-		if fsm.Query(h.View, func(st *fsm.State) bool { return st.Profiles().AnyHasPushTopic(group) }) {
+		if fsm.Query(h.View, func(st *fsm.State) bool { return len(st.Profiles().WithPushTopic(group)) > 0 }) {
 			return true
 		}
 	}

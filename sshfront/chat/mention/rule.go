@@ -63,6 +63,15 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
+// NewRuleForOwner returns the rule for the nicknames that a user owns, who need not have a session.
+func NewRuleForOwner(view func(func(*fsm.State)), st *fsm.State, who id.Identity) Rule {
+	name := ""
+	if owned := st.Lease().Owned(who); len(owned) > 0 {
+		name = st.Lease().Row(owned[0]).Display
+	}
+	return NewRule(view, st, who, name)
+}
+
 // IgnoreOwnMessages makes the rule classify all of the user's own messages as Silent, so that a program which answers
 // mentions never answers itself.
 func (r *Rule) IgnoreOwnMessages() { r.names = nil }

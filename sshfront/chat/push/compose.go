@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/mention"
+	"moniker/sshfront/chat/tap"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/safe"
@@ -31,23 +32,15 @@ func topicOf(st *fsm.State, who id.Identity) string {
 	return topic
 }
 
-// ruleOf returns the rule for the nicknames that a user owns.
-func ruleOf(view func(func(*fsm.State)), st *fsm.State, who id.Identity) mention.Rule {
-	name := ""
-	if owned := st.Lease().Owned(who); len(owned) > 0 {
-		name = st.Lease().Row(owned[0]).Display
-	}
-	return mention.NewRule(view, st, who, name)
-}
-
 func readPosition(st *fsm.State, who id.Identity, place string) id.Event {
 	return st.Rooms().ReadAt(room.Participant{Place: place, Who: who})
 }
 
 // compose returns the push for messages that the user may read. It returns false if none is still unread and addressed
 // to the user, or if the user gets no pushes. It overwrites rows. partial means that more messages are due than rows has.
-func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, partial bool) (n notification, needed bool) {
-	rule := fsm.Query(view, func(st *fsm.State) mention.Rule { return ruleOf(view, st, who) })
+func (p *Pusher) compose(who id.Identity, rows []archival.Row, partial bool) (n notification, needed bool) {
+	view := p.config.Cluster.View
+	rule := fsm.Query(view, func(st *fsm.State) mention.Rule { return mention.NewRuleForOwner(view, st, who) })
 	rows = slices.DeleteFunc(rows, func(row archival.Row) bool { return rule.Classify(row.Place, &row.Message) != mention.ForUser })
 	var prefs profile.Row
 	open := map[string]bool{}
@@ -68,14 +61,35 @@ func compose(view func(func(*fsm.State)), who id.Identity, rows []archival.Row, 
 		n.text = describeWithoutDetails(l, n.isCall) + "\n" + texts.ExposedPushTopicNotice(l, prefs)
 		return n, true
 	}
-	lines, more := selectLines(rows, func(row archival.Row) string {
-		return shorten(texts.Notification(l, row.Place, &row.Message, open[row.Place], prefs.Get(profile.Push) == profile.Text))
+	lines, shown := selectLines(rows, func(row archival.Row) string {
+		withText := prefs.Get(profile.Push) == profile.Text || (p.config.CallText && row.Call && open[row.Place])
+		return shorten(texts.Notification(l, row.Place, &row.Message, open[row.Place], withText))
 	})
-	if partial || more {
+	if partial || len(shown) < len(rows) {
 		lines = append(lines, l.Text("More messages wait for you."))
 	}
 	n.text = strings.Join(lines, "\n")
+	calls := fsm.Query(view, func(st *fsm.State) []id.Event { return callsToAnswer(st, who, n.topic, shown) })
+	if button, offered := p.taps.Button(l.Text("I am coming"), n.topic, calls); offered {
+		n.buttons = []tap.Button{button}
+	}
 	return n, true
+}
+
+// callsToAnswer returns the calls that the button of a push answers: the first call of each place in shown, unless the
+// state would refuse the tap.
+func callsToAnswer(st *fsm.State, who id.Identity, topic string, shown []archival.Row) (calls []id.Event) {
+	seen := map[string]bool{}
+	for _, row := range shown {
+		if !row.Call || seen[row.Place] || len(calls) == tap.MaxCalls {
+			continue
+		}
+		seen[row.Place] = true
+		if st.MayTap(fsm.Tap{Who: who, Topic: topic, Place: row.Place, Call: row.ID}) {
+			calls = append(calls, row.ID)
+		}
+	}
+	return calls
 }
 
 func describeWithoutDetails(l lang.Lang, isCall bool) string {
@@ -85,10 +99,10 @@ func describeWithoutDetails(l lang.Lang, isCall bool) string {
 	return l.Text("A message waits for you.")
 }
 
-// selectLines returns up to maxLines different lines for the messages, and whether there are more. The newest message
-// of each author in each place comes first, so that a storm of alerts does not crowd out a colleague. The other
-// messages follow, newest first.
-func selectLines(rows []archival.Row, format func(archival.Row) string) (lines []string, more bool) {
+// selectLines returns up to maxLines different lines for the messages, and the messages that those lines show. The
+// newest message of each author in each place comes first, so that a storm of alerts does not crowd out a colleague. The
+// other messages follow, newest first.
+func selectLines(rows []archival.Row, format func(archival.Row) string) (lines []string, shown []archival.Row) {
 	slices.SortFunc(rows, func(a, b archival.Row) int { return b.ID.Compare(a.ID) })
 	var newest, others []archival.Row
 	seen := map[room.Participant]bool{}
@@ -105,12 +119,13 @@ func selectLines(rows []archival.Row, format func(archival.Row) string) (lines [
 		switch line := format(row); {
 		case slices.Contains(lines, line):
 		case len(lines) == maxLines:
-			return lines, true
+			return lines, shown
 		default:
 			lines = append(lines, line)
 		}
+		shown = append(shown, row)
 	}
-	return lines, false
+	return lines, shown
 }
 
 // shorten makes text a single short line, so that it cannot imitate the line of another author.

@@ -168,6 +168,9 @@ func (f *fixture) receive(r request) func(http.ResponseWriter, request) {
 
 func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
 	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
+	if strings.HasPrefix(raw.URL.Path, "/answers-") { // Package tap tests the button.
+		return &http.Response{StatusCode: http.StatusForbidden, Body: http.NoBody}, nil
+	}
 	w := httptest.NewRecorder()
 	if handler := f.receive(r); handler != nil {
 		handler(w, r)

@@ -88,6 +88,24 @@ func (all mailboxes) of(key mailboxKey) *mailbox {
 	return all[key]
 }
 
+// removeTapped removes the calls that a tap of their user follows. Only a node that takes over may do that, because the
+// tap can be for an earlier call, and the user has then not seen the later one.
+func (all mailboxes) removeTapped(view func(func(*fsm.State))) {
+	for _, b := range all {
+		if !b.isForCalls() {
+			continue
+		}
+		view(func(st *fsm.State) {
+			for place, calls := range b.waiting {
+				for len(calls) > 0 && st.HasTapped(b.who, place, calls[0].id) {
+					calls = calls[1:]
+				}
+				b.waiting[place] = calls
+			}
+		})
+	}
+}
+
 // add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
 // which stay unread longest. It drops one from the middle, and prefers one by the author who is filling the place.
 func (b *mailbox) add(place string, e entry) {

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/time/rate"
 
+	"moniker/sshfront/chat/tap"
 	"moniker/sshfront/text/lang"
 )
 
@@ -33,6 +34,7 @@ type notification struct {
 	topic, text string
 	isCall      bool
 	isTest      bool // has the priority of a call, so that it tries the same settings of the phone
+	buttons     []tap.Button
 }
 
 // ntfyClient publishes to one ntfy server, as https://docs.ntfy.sh/publish/#publish-as-json describes. The topic is in
@@ -134,6 +136,9 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 	if n.isCall || n.isTest {
 		fields["priority"] = callPriority
 	}
+	if n.buttons != nil {
+		fields["actions"] = n.buttons
+	}
 	if err := encoder.Encode(fields); err != nil {
 		return answer{}, err
 	}
@@ -142,7 +147,7 @@ func (c *ntfyClient) post(ctx context.Context, n notification) (answer, error) {
 		return answer{}, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	response, err := c.do(request)
+	response, err := c.Do(request)
 	if err != nil {
 		return answer{turnedAway: isDialError(err)}, err
 	}
@@ -169,7 +174,7 @@ func (c *ntfyClient) askForAccount(ctx context.Context) answer {
 	if err != nil {
 		return answer{}
 	}
-	response, err := c.do(request)
+	response, err := c.Do(request)
 	if err != nil {
 		return answer{}
 	}
@@ -180,12 +185,21 @@ func (c *ntfyClient) askForAccount(ctx context.Context) answer {
 	return readAnswer(response)
 }
 
-func (c *ntfyClient) do(request *http.Request) (*http.Response, error) {
+// Do implements tap.Server.
+func (c *ntfyClient) Do(request *http.Request) (*http.Response, error) {
 	if c.token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	return c.http.Do(request)
 }
+
+// DoAnonymously implements tap.Server.
+func (c *ntfyClient) DoAnonymously(request *http.Request) (*http.Response, error) {
+	return c.http.Do(request)
+}
+
+// IsCutOff implements tap.Server.
+func (c *ntfyClient) IsCutOff() bool { return c.monitor.knowledge().isCutOff() }
 
 func isDialError(err error) bool {
 	var op *net.OpError

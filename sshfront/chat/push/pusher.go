@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/tap"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/render"
 )
@@ -33,15 +34,19 @@ const (
 	Relieved // the node leads and keeps trying, while another node stands in
 )
 
-func (r Role) sends() bool { return r == Leader || r == StandIn || r == Relieved }
+func (r Role) isChosen() bool { return r == Leader || r == StandIn }
+
+func (r Role) sends() bool { return r.isChosen() || r == Relieved }
 
 // Config holds what a Pusher needs from its node.
 type Config struct {
 	URL       string            // the ntfy server, without a path
 	Token     string            // may be empty
 	Transport http.RoundTripper // nil means http.DefaultTransport
+	CallText  bool              // a call in an open room is pushed with its text
+	ClusterID string            // names the topic for taps if there is no token
 
-	View    func(func(*fsm.State))
+	Cluster tap.Cluster
 	Feed    Feed
 	Archive chathistory.Archive // may be nil
 	Now     func() time.Time    // the wall clock with which this node stamps messages as leader
@@ -55,6 +60,7 @@ type Config struct {
 type Pusher struct {
 	config          Config
 	server          *ntfyClient
+	taps            *tap.Listener
 	dropped         atomic.Int64
 	archiveWarnings rate.Sometimes
 
@@ -64,7 +70,11 @@ type Pusher struct {
 
 // New returns a Pusher. Call Run to start it.
 func New(c Config) *Pusher {
-	return &Pusher{config: c, server: newNtfyClient(c), archiveWarnings: rate.Sometimes{Interval: time.Minute}, tested: map[id.Identity]time.Time{}}
+	server := newNtfyClient(c)
+	taps := tap.New(tap.Config{
+		URL: c.URL, Topic: tap.TopicName(c.Token, c.ClusterID), Server: server, Cluster: c.Cluster, Archive: c.Archive, Logger: c.Logger,
+	})
+	return &Pusher{config: c, server: server, taps: taps, archiveWarnings: rate.Sometimes{Interval: time.Minute}, tested: map[id.Identity]time.Time{}}
 }
 
 // Counts returns the numbers of accepted requests, of failed requests and of unread messages that were given up.
@@ -73,13 +83,18 @@ func (p *Pusher) Counts() (sent, failed, dropped int64) {
 }
 
 // Report returns whether this node can push. It does not block.
-func (p *Pusher) Report() pushstate.Report { return p.server.monitor.report() }
+func (p *Pusher) Report() pushstate.Report {
+	r := p.server.monitor.report()
+	r.ClosedTopic = p.taps.ClosedTopic()
+	return r
+}
 
-// Run checks the ntfy server, and sends pushes whenever that is the node's role, until ctx ends.
+// Run checks the ntfy server, listens for taps, and sends pushes whenever that is the node's role, until ctx ends.
 func (p *Pusher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { p.server.monitor.run(ctx, p.server.check) })
+	running.Go(func() { p.taps.Run(ctx) })
 	changed := make(chan struct{}, 1)
 	stop := p.config.Feed.Watch(func() { signal(changed) })
 	defer stop()
@@ -116,9 +131,9 @@ type work struct {
 }
 
 func newWork(c Config) *work {
-	w := &work{mailboxes: mailboxes{}, pending: newSchedule(c.View)}
-	w.calls = scanner{view: c.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes, forCalls: true}
-	w.others = scanner{view: c.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes}
+	w := &work{mailboxes: mailboxes{}, pending: newSchedule(c.Cluster.View)}
+	w.calls = scanner{view: c.Cluster.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes, forCalls: true}
+	w.others = scanner{view: c.Cluster.View, feed: c.Feed, wall: c.Now, mailboxes: w.mailboxes}
 	return w
 }
 
@@ -138,8 +153,11 @@ func (p *Pusher) poll(w *work) {
 	if role == StandIn && w.role != StandIn {
 		p.config.Logger.Info("this node rings the phones, because the leader cannot")
 	}
-	w.role = role
 	p.scanCalls(w)
+	if role.sends() && !w.role.isChosen() { // Another node may have pushed these calls.
+		w.mailboxes.removeTapped(p.config.Cluster.View)
+	}
+	w.role = role
 	if p.server.monitor.isCallRecent() {
 		p.config.RefreshRole()
 	}
@@ -158,7 +176,7 @@ func (p *Pusher) poll(w *work) {
 
 // send pushes the messages that are due for one user, and returns the attempt with its result.
 func (p *Pusher) send(ctx context.Context, a attempt) attempt {
-	reader := chathistory.Reader{View: p.config.View, Archive: p.config.Archive, Who: a.box.who}
+	reader := chathistory.Reader{View: p.config.Cluster.View, Archive: p.config.Archive, Who: a.box.who}
 	rows, missing := reader.Get(a.due...)
 	a.covered = a.due
 	if missing.Unavailable != nil {
@@ -171,7 +189,7 @@ func (p *Pusher) send(ctx context.Context, a attempt) attempt {
 		}
 	}
 	partial := len(a.covered) < len(a.due)
-	n, needed := compose(p.config.View, a.box.who, rows, partial)
+	n, needed := p.compose(a.box.who, rows, partial)
 	if needed || partial {
 		a.at = time.Now()
 	}
@@ -183,7 +201,7 @@ func (p *Pusher) send(ctx context.Context, a attempt) attempt {
 
 // Test sends a user a push from this node, and waits for the server's answer. The error is meant for the user.
 func (p *Pusher) Test(ctx context.Context, who id.Identity, l lang.Lang) error {
-	topic := fsm.Query(p.config.View, func(st *fsm.State) string { return topicOf(st, who) })
+	topic := fsm.Query(p.config.Cluster.View, func(st *fsm.State) string { return topicOf(st, who) })
 	if topic == "" {
 		return lang.New("push is off")
 	}

@@ -114,7 +114,7 @@ func (s *scanner) distribute(place string, messages []history.Message) bool {
 		var rule mention.Rule
 		var read id.Event
 		s.view(func(st *fsm.State) {
-			rule = ruleOf(s.view, st, who)
+			rule = mention.NewRuleForOwner(s.view, st, who)
 			read = readPosition(st, who, place)
 		})
 		for i, m := range recent {

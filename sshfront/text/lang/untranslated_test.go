@@ -17,11 +17,11 @@ var untranslated = map[string]string{
 		sshfront.dropSilent sshfront.dropStuckWrite sshfront.dropStuckClose sshfront.dropNoSession sshfront.dropTooManyRekeys sshfront.dropTooManyRequests
 		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.runAdmin exec.end host.RecordClaim host.EndReason host.ErrAccessDenied
 		host.Apply host.rejectionReason host.LogTurnedAway host.End host.Open host.Keep host.WrongCode terminal/session/phase.go session.handleResult
-		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend`,
+		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend chat/tap`,
 	"sent before the client's language is known": "limit/gate handshake.go refuse.go sshfront.acceptChannel",
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind slash.OfferRefusal host.NoMajority
 		chat/record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
-		terminal/resume/decode.go resume.requestResume resume.readFrame resume.In push.do`,
+		terminal/resume/decode.go resume.requestResume resume.readFrame resume.In push.Do`,
 	"for operators and programmers": `config.go host.Validate host.PushReport chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.Read
 		plain.UnreadableSecret text/nick/makehan.go
 		chat/pubkey/authorityline.go chat/pubkey/keytype.go chat/pubkey/named.go chat/pubkey/pair.go chat/pubkey/parse.go chat/pubkey/pubkey.go`,
