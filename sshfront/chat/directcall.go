@@ -43,9 +43,9 @@ func (a Actor) directCallNote(to lease.Status, text string) string {
 // It returns "" if the recipient has answered or cannot log in.
 func (a Actor) DirectCallWarning(call history.Message, pushes pushstate.State) string {
 	to, _ := Partner(a.Place, a.Who)
-	wrote, _ := a.findAuthorsAfter(call.ID, []string{a.Place})
+	found, _ := a.findAuthorsAfter(call.ID, []string{a.Place})
 	return fsm.Query(a.View, func(st *fsm.State) string {
-		if lookup.IsLockedOut(st, to) || (wrote[to] && wasPresentSince(st, to, call)) {
+		if lookup.IsLockedOut(st, to) || found.coming[to] || (found.wrote[to] && wasPresentSince(st, to, call)) {
 			return ""
 		}
 		return a.explainPushTroubleOfUser(st, pushes, to, a.PartnerNick)

@@ -30,12 +30,14 @@ const (
 
 // Roll says who has answered a call. It is computed from the open rooms and from the asker's rooms and conversations, so
 // nothing is stored for it. A login or a read position is no answer, because unattended terminals cause both. A message,
-// a reaction or a join is an answer only if its user was present, because cron jobs cause those. The roll disregards the
-// asker's ignore list.
+// a reaction or a join is an answer only if its user was present, because cron jobs cause those. The message of a tap
+// (fsm.IsComing) needs no presence, and does not show that its user has arrived. The roll disregards the asker's ignore
+// list.
 type Roll struct {
 	Room              string
 	Call              history.Message
 	Answered, Missing []string // sorted nicknames
+	Coming            []string // the part of Answered who have only said that they are coming
 
 	Incomplete *lang.Phrase // why Missing may have users who have answered; nil if all messages were read
 
@@ -51,6 +53,9 @@ func (r Roll) Text(l lang.Lang, clock func(id.Wall) string) string {
 	text := l.Text("%s of %s have answered %s's call of %s in %s.", answered, all, r.Call.Nick, clock(r.Call.Wall), r.Room)
 	if trouble := explainPushTrouble(l, r.PushTrouble, r.toPhone); trouble != "" {
 		text = trouble + "\n" + text
+	}
+	if len(r.Coming) > 0 {
+		text += "\n" + l.Text("Coming: %s.", joinNames(l, r.Coming))
 	}
 	if len(r.Missing) > 0 {
 		text += "\n" + l.Text("Missing: %s.", joinNames(l, r.Missing))
@@ -80,7 +85,7 @@ func (a Actor) Roll(callID id.Event) (Roll, error) {
 // rollOf computes the roll of a call in the actor's room. The actor must be allowed to ask for it.
 func (a Actor) rollOf(call history.Message) Roll {
 	named := a.roomsNamedIn(call.Text)
-	wrote, incomplete := a.findAuthorsAfter(call.ID, slices.Concat([]string{a.Place}, named, a.conversationsSince(call.ID)))
+	found, incomplete := a.findAuthorsAfter(call.ID, slices.Concat([]string{a.Place}, named, a.conversationsSince(call.ID)))
 	joinable := named
 	if a.RoomProperties().Private {
 		joinable = append(joinable, a.Place)
@@ -94,8 +99,13 @@ func (a Actor) rollOf(call history.Message) Roll {
 		nick := bestKnownNick(st, who)
 		reacted := slices.ContainsFunc(call.Reactions, func(re history.Reaction) bool { return slices.Contains(re.Who, who) })
 		joined := slices.ContainsFunc(joinable, func(name string) bool { return a.hasJoinedAfter(st, name, who, call.ID) })
-		if (wrote[who] || reacted || joined) && wasPresentSince(st, who, call) {
+		if (found.wrote[who] || reacted || joined) && wasPresentSince(st, who, call) {
 			r.Answered = append(r.Answered, nick)
+			return
+		}
+		if found.coming[who] {
+			r.Answered = append(r.Answered, nick)
+			r.Coming = append(r.Coming, nick)
 			return
 		}
 		r.Missing = append(r.Missing, nick)
@@ -107,6 +117,7 @@ func (a Actor) rollOf(call history.Message) Roll {
 		}
 	})
 	slices.Sort(r.Answered)
+	slices.Sort(r.Coming)
 	slices.Sort(r.Missing)
 	slices.Sort(r.toPhone)
 	if len(r.Missing) > 0 {
@@ -182,17 +193,27 @@ func (a Actor) roomsNamedIn(text string) (named []string) {
 	return named
 }
 
+// authors holds the users who have messages after a call. A user can be in both sets.
+type authors struct {
+	coming map[id.Identity]bool // have said that they are coming
+	wrote  map[id.Identity]bool // have any other message
+}
+
 // findAuthorsAfter returns the users who have an undeleted message after an event in one of the places. The actor's own
 // DMs do not count. If it could not read all those messages, it also returns the reason.
-func (a Actor) findAuthorsAfter(after id.Event, places []string) (authors map[id.Identity]bool, incomplete *lang.Phrase) {
-	authors = map[id.Identity]bool{}
+func (a Actor) findAuthorsAfter(after id.Event, places []string) (found authors, incomplete *lang.Phrase) {
+	found = authors{coming: map[id.Identity]bool{}, wrote: map[id.Identity]bool{}}
 	reader := a.readerWithIgnored()
 	reader.OpenRooms = true
 	cursor := reader.Open(chathistory.Query{
 		Places: chathistory.FullHistorySpans(places...), After: after, Forward: true, Match: chathistory.IsNotDeleted,
 		Filter: func(row *archival.Row) bool {
-			if row.From != a.Who || !archival.IsPartner(a.Who, row.Place) {
-				authors[row.From] = true
+			switch {
+			case row.From == a.Who && archival.IsPartner(a.Who, row.Place):
+			case fsm.IsComing(&row.Message):
+				found.coming[row.From] = true
+			default:
+				found.wrote[row.From] = true
 			}
 			return false // the rows are not needed
 		},
@@ -206,7 +227,7 @@ func (a Actor) findAuthorsAfter(after id.Event, places []string) (authors map[id
 	case !cursor.Done():
 		incomplete = lang.New("Some of them may have answered later, because too many messages follow the call to read them all.")
 	}
-	return authors, incomplete
+	return found, incomplete
 }
 
 // hasJoinedAfter reports whether a user is in a room, and has joined it after an event by their own act. The cluster

@@ -20,9 +20,10 @@ import (
 const rollcallHelp = `A colleague has answered a call (@all) after reacting to it, writing in ROOM,
 sending you a DM, or joining or writing in a room that the call names, if it is
 open or yours. Commands such as send count only while that colleague is logged
-in and not idle. ID is the call's id from send --json. Without it, your own call
-of the last hour counts, or else the newest. The exit status is 1 if a user is
-missing.`
+in and not idle. "I am coming" on the phone, or /me is coming, answers too, and
+is listed as Coming. ID is the call's id from send --json. Without it, your own
+call of the last hour counts, or else the newest. The exit status is 1 if a user
+is missing.`
 
 // rollRecord is the JSON form of a roll. The ID, the time and the author are those of the call.
 type rollRecord struct {
@@ -32,6 +33,7 @@ type rollRecord struct {
 	Nick       string      `json:"nick"`
 	Owner      id.Identity `json:"owner"`
 	Answered   []string    `json:"answered"`
+	Coming     []string    `json:"coming"` // a part of Answered
 	Missing    []string    `json:"missing"`
 	Incomplete bool        `json:"incomplete,omitempty"` // some of the missing users may have answered
 
@@ -105,8 +107,8 @@ func (c command) printRoll(r chat.Roll, asJSON bool) error {
 	if asJSON {
 		return c.writeJSON(rollRecord{
 			ID: record.ID(r.Call.ID), Time: record.Time(r.Call.Wall), Room: r.Room, Nick: r.Call.Nick, Owner: r.Call.From,
-			Answered: append([]string{}, r.Answered...), Missing: append([]string{}, r.Missing...), Incomplete: r.Incomplete != nil,
-			Pushes: r.PushTrouble,
+			Answered: append([]string{}, r.Answered...), Coming: append([]string{}, r.Coming...), Missing: append([]string{}, r.Missing...),
+			Incomplete: r.Incomplete != nil, Pushes: r.PushTrouble,
 		})
 	}
 	now := c.Client.Now()

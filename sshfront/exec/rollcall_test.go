@@ -53,7 +53,7 @@ func TestRollcallPrintsRollInEnglishAndInUsersZone(t *testing.T) {
 
 func TestRollcallJSONHasFormOfManual(t *testing.T) {
 	withCall(t, "@all", func(f *fronttest.Fixture, call id.Event) {
-		f.RunCommand("rollcall --json ops").AssertExited(1, `"answered":\[\],"missing":\["bob","carol"\]}$`)
+		f.RunCommand("rollcall --json ops").AssertExited(1, `"answered":\[\],"coming":\[\],"missing":\["bob","carol"\]}$`)
 		f.Post("bob", "ops", "here")
 		page, err := os.ReadFile("../../docs/scripts.md")
 		f.Must(err)

@@ -68,7 +68,8 @@ func userCommands() []Command {
 			// The command has no Reads, because a line that goes to a bot is a write.
 			Name: chat.RollCommand, Usage: "[#ROOM] [ID]", MaxWords: 2, NeedsPlace: alwaysTrue, yieldsToBots: true,
 			Help: "show who has answered a call (@all), and who is missing. An answer is a reaction to the call, a message in " +
-				"its room, a DM to you, or joining or writing in a room that it names. Without ROOM, it shows your own call of the " +
+				"its room, a DM to you, or joining or writing in a room that it names. Those who have only tapped the button " +
+				"on their phone, or typed /me is coming, are listed as coming. Without ROOM, it shows your own call of the " +
 				"last hour, in any room, or else the call of this room",
 			Run:      runRollcall,
 			Complete: completeOwnRoom,

@@ -6,6 +6,7 @@
 //	offline_user_test.go   messages to users who are offline
 //	own_roll_test.go       the roll that a terminal prints after its user's call
 //	read_position_test.go  when read positions advance, and how they reach other sessions
+//	roll_coming_test.go    how the roll lists users who have tapped the button on their phone
 //	roll_random_test.go    the roll call, compared with roll_model_test.go after the actions of roll_scenario_test.go
 //	scheduling_test.go     which work waits for the scheduler
 //	search_test.go         /search and the search command

@@ -82,7 +82,7 @@ func TestDMAnswersOnlyInRollOfItsRecipient(t *testing.T) {
 		n.ApplyAsUser("bob", fsm.Post{To: "carol", Text: "on my way"})
 		n.ApplyAsUser("alice", fsm.Post{To: "erin", Text: "are you awake?"})
 		n.Attach("erin")
-		n.RunCommand("rollcall --json ops").AssertExited(1, `"answered":\["dave"\],"missing":\["alice","bob","erin"\]}`)
+		n.RunCommand("rollcall --json ops").AssertExited(1, `"answered":\["dave"\],"coming":\[\],"missing":\["alice","bob","erin"\]}`)
 	})
 }
 

@@ -179,6 +179,7 @@ func (s *rollScenario) checkRoll(asker *modelUser, call, given *deed) {
 		Owner             id.Identity
 		Time              time.Time
 		Answered, Missing []string
+		Coming            []string
 		Incomplete        bool
 	}
 	decoder := json.NewDecoder(strings.NewReader(result.out))
@@ -195,6 +196,8 @@ func (s *rollScenario) checkRoll(asker *modelUser, call, given *deed) {
 		s.failf("%+v, want the call %s by %s at %v", result, idOf(call), call.nick, call.time)
 	case !slices.Equal(s.keysOf(got.Answered), answered) || !slices.Equal(s.keysOf(got.Missing), missing) || result.status != status:
 		s.failf("%+v, want the status %d, answered %v, missing %v", result, status, answered, missing)
+	case len(got.Coming) > 0:
+		s.failf("%+v, but no user has tapped", result)
 	}
 	may, must := visible.isIncomplete(call)
 	if len(missing) > 0 && must {
