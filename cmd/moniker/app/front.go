@@ -34,9 +34,9 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 		Config: host.Config{
 			NodeName: p.record.Name, Cluster: frontadapter.Cluster(n), Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			PushURL: p.record.Push, PushOff: p.record.PushOff, PushToken: p.pushToken, PushTransport: p.pushTransport, PushReports: pushReports,
-			ClusterID: p.record.Cluster,
-			Health:    func() host.Health { return frontadapter.Health(n) },
-			Others:    func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
+			PushText: p.record.PushText != "", ClusterID: p.record.Cluster,
+			Health: func() host.Health { return frontadapter.Health(n) },
+			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
 	})
 	if err == nil {

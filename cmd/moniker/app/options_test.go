@@ -195,6 +195,15 @@ func TestEnvVarsTolerateQuotesAndTrailingWhitespace(t *testing.T) {
 	wantUsageError(t, "invalid MONIKER_INIT: perhaps.", "serve")
 }
 
+func TestUnclearPushTextIsRefused(t *testing.T) {
+	wantUsageError(t, "unexpected argument: off.", "serve", "--dir", "none", "--push-text", "off")
+	wantUsageError(t, "--push-text is a switch.", "serve", "--dir", "none", "--push-text", "false")
+	wantUsageError(t, "invalid value for --push-text: of.", "serve", "--dir", "none", "--push-text=of")
+	wantUsageError(t, "the value of --push-text is empty.", "serve", "--dir", "none", "--push-text=")
+	t.Setenv("MONIKER_PUSH_TEXT", "perhaps")
+	wantUsageError(t, "invalid MONIKER_PUSH_TEXT: perhaps.", "serve", "--dir", "none")
+}
+
 func TestEveryServeOptionHasEnvVar(t *testing.T) {
 	serve, _, _ := Tree().Find([]string{"serve"})
 	want := map[string]string{}

@@ -36,6 +36,7 @@ type Config struct {
 	Push          string        // URL of the ntfy server for pushes; "off" disables them
 	PushToken     string        // @FILE that contains the access token for the ntfy server; "off" clears it
 	PushTokenText string        // the access token as text instead of a file; never saved
+	PushText      string        // "true" pushes a call in an open room with its text; "off" clears it
 	Init          bool          // bootstrap a cluster if the data directory is new
 	InitWait      time.Duration // how long to listen for an existing cluster before bootstrapping; zero skips the check
 	Join          string        // comma-separated addresses of nodes in the cluster to join; an existing member uses them to find its peers

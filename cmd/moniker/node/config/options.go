@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm/member"
+	"moniker/sshfront/text/amount"
 )
 
 // persistentOption describes an option of `moniker serve` that is saved in the data directory.
@@ -31,12 +32,21 @@ type persistentOption struct {
 	optional bool                           // the value "off" clears the option
 	backups  bool                           // the value is the path of the backup directory
 	list     bool                           // the option is repeatable and takes comma-separated values
+	isSwitch bool                           // the option needs no value, and is saved as switchOn or not at all
 	hidden   bool
 }
 
 func (o persistentOption) isSecret() bool { return o.literal != nil }
 
 func (o persistentOption) hasLiteral() bool { return o.isSecret() && *o.literal != "" }
+
+// savedArguments returns the saved option as it is typed on a command line.
+func (o persistentOption) savedArguments() string {
+	if o.isSwitch {
+		return "--" + o.flag
+	}
+	return "--" + o.flag + " " + cli.QuoteArg(*o.saved)
+}
 
 // persistentOptions returns all options that are saved in the data directory, bound to the fields of c and r. A new
 // option needs a field in Config, a field in datadir.Further and a row here.
@@ -64,6 +74,8 @@ func persistentOptions(c *Config, r *datadir.Record) []persistentOption {
 			usage: "URL of the ntfy server that pushes calls and unread mentions to users' phones, the same on all nodes; \"off\" says that this node is not meant to push"},
 		{flag: "push-token", given: &c.PushToken, saved: &r.PushToken, literal: &c.PushTokenText, check: pushToken.check, optional: true,
 			usage: "@FILE with an access token for the server of --push, or put the token itself in MONIKER_PUSH_TOKEN; \"off\" clears it"},
+		{flag: "push-text", given: &c.PushText, saved: &r.PushText, optional: true, isSwitch: true,
+			usage: "push a call in an open room with its text, which the server of --push can then read; --push-text=off clears it"},
 		{flag: "log-format", given: &c.LogFormat, saved: &r.LogFormat, check: checkLogFormat,
 			usage: "format of the log: text (the default) or json"},
 		{flag: "log-level", given: &c.LogLevel, saved: &r.LogLevel, check: checkLogLevel,
@@ -92,6 +104,8 @@ func (c *Config) DefineOptions(flags *pflag.FlagSet, names ...string) {
 			flags.Var((*backupDirValue)(o.given), o.flag, o.usage)
 		case o.list:
 			flags.Var((*ListValue)(o.given), o.flag, o.usage)
+		case o.isSwitch:
+			flags.VarPF((*switchValue)(o.given), o.flag, "", o.usage).NoOptDefVal = switchOn
 		default:
 			flags.StringVar(o.given, o.flag, "", o.usage)
 		}
@@ -158,7 +172,7 @@ func CommandLine(dir string, r datadir.Record) string {
 	for _, o := range persistentOptions(new(Config), &r) {
 		switch {
 		case *o.saved != "" && !o.hidden:
-			line += " --" + o.flag + " " + cli.QuoteArg(*o.saved)
+			line += " " + o.savedArguments()
 		case o.savedOff != nil && *o.savedOff:
 			line += " --" + o.flag + " " + offValue
 		}
@@ -182,6 +196,31 @@ func (c Config) RedactedArgs() string {
 		line += " --join " + cli.QuoteArg(c.Join) + " --token @FILE"
 	}
 	return line
+}
+
+// switchOn is the value of a switch that is on.
+const switchOn = "true"
+
+// switchValue is a boolean option that is saved. It holds switchOn or offValue, and is empty if it was not given.
+type switchValue string
+
+func (s *switchValue) String() string { return string(*s) }
+
+// Type implements pflag.Value.
+func (s *switchValue) Type() string { return "bool" }
+
+// Set implements pflag.Value.
+func (s *switchValue) Set(value string) error {
+	on, err := amount.Switch(value)
+	switch {
+	case err != nil:
+		return err
+	case on:
+		*s = switchOn
+	default:
+		*s = offValue
+	}
+	return nil
 }
 
 // ListValue is an option that may be repeated. It joins its values with commas.

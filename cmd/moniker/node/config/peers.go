@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/cli/cmdio"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/peers"
@@ -82,7 +81,7 @@ func (c Config) DroppedOptions(prev, r datadir.Record) (all []string) {
 	current := persistentOptions(&c, &r)
 	for i, o := range persistentOptions(new(Config), &prev) {
 		if c.HasPeers() && *o.saved != "" && *current[i].given == "" && *current[i].saved != *o.saved && o.flag != "advertise-peer" && !current[i].hasLiteral() {
-			all = append(all, "--"+o.flag+" "+cli.QuoteArg(*o.saved))
+			all = append(all, o.savedArguments())
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/node/datadir"
 )
@@ -63,6 +65,54 @@ func TestPushOffIsSavedUntilAnotherChoice(t *testing.T) {
 			t.Fatalf("start %d has PushOff %t and the command %q: %v", i, r.PushOff, line, err)
 		}
 		saved = r
+	}
+}
+
+func TestPushTextIsSavedUntilItIsCleared(t *testing.T) {
+	saved := datadir.Record{Name: "n1", SSH: ":2222", Peer: ":7201"}
+	for _, start := range []struct {
+		args, variable string
+		want           bool
+	}{
+		{"", "", false},
+		{"--push-text", "", true},
+		{"", "", true},
+		{"--push-text=off", "true", false},
+		{"", "", false},
+		{"", "Yes", true},
+		{"", "off", false},
+		{"--push-text=on", "off", true},
+		{"--push-text=false", "", false},
+	} {
+		t.Setenv("MONIKER_PUSH_TEXT", start.variable)
+		saved = parseOptions(t, start.args).ApplyOptions(saved)
+		if got := saved.PushText != ""; got != start.want {
+			t.Fatalf("%+v saves %q", start, saved.PushText)
+		}
+		t.Setenv("MONIKER_PUSH_TEXT", "")
+		printed := strings.TrimPrefix(CommandLine("data", saved), "moniker serve --dir data")
+		if again := parseOptions(t, printed).ApplyOptions(datadir.Record{}); again.PushText != saved.PushText {
+			t.Errorf("after %+v, the printed options %q save %q", start, printed, again.PushText)
+		}
+	}
+}
+
+// parseOptions returns the options that a command line and the environment give.
+func parseOptions(t *testing.T, args string) (c Config) {
+	t.Helper()
+	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	c.DefineOptions(flags)
+	if err := errors.Join(flags.Parse(strings.Fields(args)), ReadEnvironment(flags)); err != nil || flags.NArg() > 0 {
+		t.Fatalf("%q leaves the arguments %q: %v", args, flags.Args(), err)
+	}
+	return c
+}
+
+func TestStartWithPeersReportsDroppedPushText(t *testing.T) {
+	prev := datadir.Record{Further: datadir.Further{PushText: switchOn}}
+	c := Config{Peers: "a:1,b:1", SecretText: "secret"}
+	if got := strings.Join(c.DroppedOptions(prev, c.EffectiveNodeSettings(prev)), " "); got != "--push-text" {
+		t.Errorf("the dropped options are %q", got)
 	}
 }
 

@@ -77,6 +77,7 @@ type Further struct {
 	Push      string `json:"push,omitempty"`       // URL of the ntfy server, without a final slash; empty disables pushes
 	PushOff   bool   `json:"push_off,omitempty"`   // --push was "off", so the lack of a server does not degrade the cluster
 	PushToken string `json:"push_token,omitempty"` // location of the access token in the form @FILE; never the token itself
+	PushText  string `json:"push_text,omitempty"`  // "true" if a call in an open room is pushed with its text, otherwise empty
 }
 
 // ReadRecord reads the record of a data directory, even if another process has the directory open. ok is false if
