@@ -19,7 +19,9 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 		n1, n2, n3, n4 := c.Nodes[0], c.Nodes[1], c.Nodes[2], c.Join(member.NonVoter)
 		var version atomic.Int64
 		for _, n := range []*Node{n1, n2, n4} {
-			n.ReportPush(func() cluster.PushReport { return cluster.PushReport{State: n.Name, Cause: fmt.Sprint(version.Load())} })
+			n.ReportPush(func() cluster.PushReport {
+				return cluster.PushReport{State: n.Name, Cause: fmt.Sprint(version.Load()), ClosedTopic: "t"}
+			})
 		}
 		expect := func(n *Node, want string) {
 			t.Helper()
@@ -29,7 +31,7 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 		}
 		synctest.Sleep(6 * time.Second)
 		for _, n := range c.Nodes {
-			expect(n, "map[n1:{n1 0} n2:{n2 0} n3:{ }]")
+			expect(n, "map[n1:{n1 0 t} n2:{n2 0 t} n3:{  }]")
 		}
 		if got := n1.Status(t.Context()).Nodes[3].Push; got.State != "n4" {
 			t.Errorf("the status has %+v for the non-voter", got)
@@ -39,12 +41,12 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 			v := version.Add(1)
 			n3.RefreshReports()
 			synctest.Sleep(1100 * time.Millisecond)
-			expect(n3, fmt.Sprintf("map[n1:{n1 %d} n2:{n2 %[1]d} n3:{ }]", v))
+			expect(n3, fmt.Sprintf("map[n1:{n1 %d t} n2:{n2 %[1]d t} n3:{  }]", v))
 		}
 
 		c.Isolate(n2)
 		synctest.Sleep(time.Minute)
-		expect(n3, "map[n1:{n1 5} n3:{ }]")
+		expect(n3, "map[n1:{n1 5 t} n3:{  }]")
 		expect(n2, "map[]")
 	})
 }

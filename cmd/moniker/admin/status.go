@@ -103,6 +103,8 @@ type nodeStatusJSON struct {
 
 	BackupFailure backupFailureJSON `json:"backup_failure,omitzero"` // omitted unless the node's scheduled backups fail
 	PushFailure   pushFailureJSON   `json:"push_failure,omitzero"`   // omitted unless the node is a voter whose pushes fail or are limited
+
+	ClosedTopic string `json:"closed_tap_topic,omitempty"` // the ntfy topic that the node needs for the button in its calls; omitted unless it is closed
 }
 
 type archiveJSON struct {
@@ -183,7 +185,8 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
-		formatBackupFailures(s)+formatPushFailures(s)+formatPusher(s)+formatOverdueErasures(s)+c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
+		formatBackupFailures(s)+formatPushFailures(s)+formatPusher(s)+formatClosedTopics(s)+formatOverdueErasures(s)+
+		c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	if suspended {
 		fmt.Fprintln(c.Stdout, suspensionNotice)
@@ -344,6 +347,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
 			PushFailure:   pushFailureToJSON(pushFailure(n)),
+			ClosedTopic:   closedTopic(n),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

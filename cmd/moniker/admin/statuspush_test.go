@@ -102,9 +102,57 @@ func TestFailingPushesHideNoOtherProblem(t *testing.T) {
 	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":false`)
 }
 
-func TestCauseOfPushFailureCannotControlTheTerminal(t *testing.T) {
+func closedTopicReport(state pushstate.State, topic string) cluster.PushReport {
+	return cluster.PushReport{State: string(state), ClosedTopic: topic}
+}
+
+func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
+	const (
+		noButton = ` have no button "I am coming". On the ntfy server, run:` + "\n"
+		openA    = "  ntfy access moniker answers-a read-only\n  ntfy access everyone answers-a write-only\n"
+		openB    = "  ntfy access moniker answers-b read-only\n  ntfy access everyone answers-b write-only\n"
+		differ   = "The topics differ because the tokens do. Give all nodes the same --push-token.\n"
+		appears  = "The button then appears within a minute. If it does not, the node's log has the cause.\n"
+	)
+	for _, c := range []struct {
+		n1, n2, n3 string // the closed topic of each node
+		lines      string
+	}{
+		{"", "answers-a", "", "Calls that are pushed by n2" + noButton + openA + appears},
+		{"answers-a", "answers-a", "answers-a", "Calls that are pushed by n1, n2, n3" + noButton + openA + appears},
+		{
+			"answers-a", "answers-b", "answers-a",
+			"Calls that are pushed by n1, n3" + noButton + openA + "Calls that are pushed by n2" + noButton + openB + differ + appears,
+		},
+	} {
+		f := newClusterLedByFirstNode(t)
+		want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
+		for i, topic := range []string{c.n1, c.n2, c.n3} {
+			f.status.Nodes[i].Push = closedTopicReport(pushstate.Working, topic)
+		}
+		expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
+		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"closed_tap_topic":"`+c.n2+`"`)
+		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":false`)
+	}
+}
+
+func TestStatusOmitsClosedTopicOfNonVoterAndOfTroubledVoter(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	for i, state := range []pushstate.State{pushstate.Failing, pushstate.Limited, pushstate.Working} {
+		f.status.Nodes[i].Push = closedTopicReport(state, "answers-a")
+	}
+	f.status.Nodes[2].Voter = false
+	for _, command := range []string{"status", "status --json"} {
+		if got := f.run(0, command).out; strings.Contains(got, "answers-a") || strings.Contains(got, "button") {
+			t.Errorf("%s prints:\n%s", command, got)
+		}
+	}
+}
+
+func TestPushReportCannotControlTheTerminal(t *testing.T) {
 	f := newClusterLedByFirstNode(t)
 	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "a\x1b[2Jb")
+	f.status.Nodes[1].Push = closedTopicReport(pushstate.Working, "a\x1b[2Jb")
 	if got := f.run(0, "status").out; strings.Contains(got, "\x1b") {
 		t.Errorf("%q", got)
 	}

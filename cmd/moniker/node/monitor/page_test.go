@@ -117,14 +117,17 @@ func TestStatusPageAndMetricsShowVoterThatCannotPush(t *testing.T) {
 		{pushstate.Limited, `<td class="bad">limited</td>`, "moniker_push_limited"},
 		{pushstate.Failing, `<td class="bad">failing</td>`, "moniker_push_failing"},
 	} {
-		report := cluster.PushReport{State: string(c.state), Cause: "ntfy.example.org"}
+		report := cluster.PushReport{State: string(c.state), Cause: "ntfy.example.org", ClosedTopic: "answers-0123"}
 		_, page := getPage(t, func() pageView {
 			return statusView(cluster.Status{Nodes: []cluster.NodeStatus{
 				{Voter: true, Push: report, Release: "voter"}, {Push: report, Release: "non-voter"},
 			}})
 		})
-		if !strings.Contains(page, c.cell+"<td>voter<") || !strings.Contains(page, "<td>-</td><td>non-voter<") || strings.Contains(page, report.Cause) {
-			t.Errorf("%q: want %s for the voter only, and no cause:\n%s", c.state, c.cell, page)
+		if !strings.Contains(page, c.cell+"<td>voter<") || !strings.Contains(page, "<td>-</td><td>non-voter<") {
+			t.Errorf("%q: want %s for the voter only:\n%s", c.state, c.cell, page)
+		}
+		if strings.Contains(page, report.Cause) || strings.Contains(page, report.ClosedTopic) {
+			t.Errorf("%q: the page shows the cause or the topic for taps:\n%s", c.state, page)
 		}
 		for _, m := range PushStateMetrics(c.state) {
 			if (m.Value == 1) != (m.Name == c.metric) {
