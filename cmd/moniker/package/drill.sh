@@ -23,6 +23,6 @@ done
 
 # The call goes through the first node that works, so that the team is called while a node is down.
 caller=${caller:-$1}
-id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer here' | jq -r .id)
+id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer with the button or here' | jq -r .id)
 as_drill -n "$caller" rollcall --wait 15m lobby "$id" || status=1
 exit $status
