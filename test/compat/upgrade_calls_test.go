@@ -28,8 +28,8 @@ func pushTokenOf(n *node) string { return "tk_" + n.Name }
 
 func authorizationOf(n *node) string { return "Bearer " + pushTokenOf(n) }
 
-// startTeamWithPush starts all nodes with the previous release.
-func startTeamWithPush(t *testing.T, ntfyURL string) teamWithPush {
+// startTeamWithPush starts all nodes with the previous release. The team also gets the further users.
+func startTeamWithPush(t *testing.T, ntfyURL string, further ...string) teamWithPush {
 	c, base := teamWithPush{t: t, topics: map[string]string{}}, t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := newNode(t, base, name)
@@ -38,10 +38,11 @@ func startTeamWithPush(t *testing.T, ntfyURL string) teamWithPush {
 	}
 	bootstrapCluster(t, buildPreviousRelease(t), c.nodes)
 	d := clusterDriver{t, c.nodes[0]}
-	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, "alice", "bob", "drill", "alerts"))
+	withPush := append([]string{"alice", "bob", "drill"}, further...)
+	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, append(withPush, "alerts")...))
 	d.runLocalAdmin("bot add drill")
 	d.runLocalAdmin("bot add alerts")
-	for _, user := range []string{"alice", "bob", "drill"} {
+	for _, user := range withPush {
 		d.sendLines(user, "/set push on")
 		c.topics[user] = d.pushTopic(user)
 	}
@@ -201,19 +202,21 @@ func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
 	checkScripts("the feature level is raised")
 }
 
-func TestPreviousReleasePushesAsLeaderAndNeverStandsIn(t *testing.T) {
+// The previous release pushes while it leads, and never stands in. Each call rings another user, because a phone gets only
+// one call a minute.
+func TestCallsRingBesidePreviousReleaseAndGetButtonAfterAdminUpgrade(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "jq")
 	t.Parallel()
 	ntfy := startPushServer(t, ports.FreeAddr(t))
-	c := startTeamWithPush(t, ntfy.url)
+	c := startTeamWithPush(t, ntfy.url, "carol", "dave")
 	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
 	checkPushedOnlyBy := func(n *node, user string) {
 		t.Helper()
 		ntfy.await(t, c.topics[user])
 		for _, push := range ntfy.received(c.topics[user]) {
-			if push.authorization != authorizationOf(n) || push.Priority != callPriority {
-				t.Errorf("want only a call from %s, and %s has got %+v", n.Name, user, push)
+			if push.authorization != authorizationOf(n) || push.Priority != callPriority || len(push.Actions) > 0 {
+				t.Errorf("want only a call without a button from %s, and %s has got %+v", n.Name, user, push)
 			}
 		}
 	}
@@ -235,6 +238,31 @@ func TestPreviousReleasePushesAsLeaderAndNeverStandsIn(t *testing.T) {
 	makeLeader(t, n3)
 	n3.awaitStatus(t, "n2 stands in for the leader")
 	checkPushedOnlyBy(n2, "alice")
+
+	ntfy.awaitTestPost(t, pushTokenOf(n2))
+	makeLeader(t, n2)
+	clusterDriver{t, n1}.mustExec("alice", "send --call @carol only the feature level keeps the button away")
+	checkPushedOnlyBy(n2, "carol")
+
+	c.restartWithCurrentBinary(n1)
+	makeLeader(t, n2)
+	n2.RetryAdmin(t, "upgrade")
+	c.checkTapAnswersCall(ntfy, "dave")
+}
+
+// checkTapAnswersCall lets alice call #lobby, and the user tap the button of the push.
+func (c teamWithPush) checkTapAnswersCall(ntfy *pushServer, user string) {
+	t, d := c.t, clusterDriver{c.t, c.nodes[0]}
+	d.mustExec("alice", "send --call lobby the level is raised")
+	push := ntfy.await(t, c.topics[user])
+	if len(push.Actions) != 1 || push.Actions[0].Label != "I am coming" {
+		t.Fatalf("want a call with the button, and %s has got %+v", user, push)
+	}
+	push.Actions[0].tap(t)
+	rig.Eventually(t, waitTimeout, "the tap is posted", func() bool {
+		return strings.Contains(d.mustExec("alice", "history lobby").Out, user+" is coming")
+	})
+	sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby").Want(t, exitRefused, `"coming":["`+user+`"]`)
 }
 
 func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {
