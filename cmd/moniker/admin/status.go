@@ -347,7 +347,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
 			PushFailure:   pushFailureToJSON(pushFailure(n)),
-			ClosedTopic:   closedTopic(n),
+			ClosedTopic:   closedTopic(s, n),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

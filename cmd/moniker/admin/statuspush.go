@@ -9,6 +9,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/frontadapter"
+	"moniker/fsm"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/text/safe"
 )
@@ -78,10 +79,10 @@ func formatPusher(s cluster.Status) (lines string) {
 	return lines
 }
 
-// closedTopic returns the topic for taps that a voter cannot use, or "". It returns "" while the voter's pushes fail or
-// are limited, because that trouble is then the likely cause.
-func closedTopic(n cluster.NodeStatus) string {
-	if r := frontadapter.PushReport(n.Push); n.Voter && !r.State.IsTrouble() {
+// closedTopic returns the topic for taps that a voter cannot use, or "". It returns "" at a feature level without taps, and
+// while the voter's pushes fail or are limited, because opening the topic would then bring no button.
+func closedTopic(s cluster.Status, n cluster.NodeStatus) string {
+	if r := frontadapter.PushReport(n.Push); s.Level >= fsm.KindTap.Level() && n.Voter && !r.State.IsTrouble() {
 		return r.ClosedTopic
 	}
 	return ""
@@ -96,7 +97,7 @@ func formatClosedTopics(s cluster.Status) (lines string) {
 `
 	nodes := map[string][]string{}
 	for _, n := range s.Nodes {
-		if topic := closedTopic(n); topic != "" {
+		if topic := closedTopic(s, n); topic != "" {
 			nodes[topic] = append(nodes[topic], n.Name)
 		}
 	}

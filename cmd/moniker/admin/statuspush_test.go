@@ -6,6 +6,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/fsm"
 	"moniker/sshfront/chat/pushstate"
 )
 
@@ -64,6 +65,7 @@ func TestStatusSaysWhetherPhonesRing(t *testing.T) {
 func newClusterLedByFirstNode(t *testing.T) *fakeCluster {
 	f := newClusterWithArchives(t)
 	f.status.Leader = "n1"
+	f.status.Level = fsm.Newest
 	for i := range f.status.Nodes {
 		f.status.Nodes[i].Leader = i == 0
 	}
@@ -136,15 +138,27 @@ func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
 	}
 }
 
-func TestStatusOmitsClosedTopicOfNonVoterAndOfTroubledVoter(t *testing.T) {
-	f := newClusterLedByFirstNode(t)
-	for i, state := range []pushstate.State{pushstate.Failing, pushstate.Limited, pushstate.Working} {
-		f.status.Nodes[i].Push = closedTopicReport(state, "answers-a")
-	}
-	f.status.Nodes[2].Voter = false
-	for _, command := range []string{"status", "status --json"} {
-		if got := f.run(0, command).out; strings.Contains(got, "answers-a") || strings.Contains(got, "button") {
-			t.Errorf("%s prints:\n%s", command, got)
+func TestStatusShowsClosedTopicOnlyIfOpeningItBringsButton(t *testing.T) {
+	level := fsm.KindTap.Level()
+	for _, c := range []struct {
+		state        pushstate.State
+		level        uint64
+		voter, shown bool
+	}{
+		{pushstate.Working, level, true, true},
+		{pushstate.Working, level, false, false},
+		{pushstate.Working, level - 1, true, false},
+		{pushstate.Failing, level, true, false},
+		{pushstate.Limited, level, true, false},
+	} {
+		f := newClusterLedByFirstNode(t)
+		f.status.Level = c.level
+		f.status.Nodes[2].Push = closedTopicReport(c.state, "answers-a")
+		f.status.Nodes[2].Voter = c.voter
+		for _, command := range []string{"status", "status --json"} {
+			if got := f.run(0, command).out; strings.Contains(got, "answers-a") != c.shown {
+				t.Errorf("%+v: %s prints:\n%s", c, command, got)
+			}
 		}
 	}
 }
