@@ -72,7 +72,7 @@ func TestCurrentNodeHasRollOfCallOnNodesOfRelease(t *testing.T) {
 	old.sendLines("gina", "/join #inc-db", "the replica is fine")
 	asker.sendLines("alice", "/join #lobby", "who else is there", "/rollcall").
 		Want(t, 0, "5 of 11 have answered alice's call", "Missing: bob, hugo, ines, jon, kim, lena.")
-	checkMissing("rollcall --json lobby "+call, `"answered":["carol","dave","erin","frank","gina"],"missing":["bob","hugo","ines","jon","kim","lena"]}`)
+	checkMissing("rollcall --json lobby "+call, `"answered":["carol","dave","erin","frank","gina"],"coming":[],"missing":["bob","hugo","ines","jon","kim","lena"]}`)
 
 	for user := range strings.FieldsSeq("bob hugo ines jon kim lena") {
 		old.sendLines(user, "/join #lobby", "sorry I am late")
