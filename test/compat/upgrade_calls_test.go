@@ -234,6 +234,7 @@ func TestCallsRingBesidePreviousReleaseAndGetButtonAfterAdminUpgrade(t *testing.
 	clusterDriver{t, n1}.mustExec("bob", "send --call @alice the leader cannot push")
 	n3.awaitStatus(t, "No phone rings")
 
+	n2.env = append(n2.env, "MONIKER_PUSH_TEXT=true")
 	c.restartWithCurrentBinary(n2)
 	makeLeader(t, n3)
 	n3.awaitStatus(t, "n2 stands in for the leader")
@@ -250,19 +251,19 @@ func TestCallsRingBesidePreviousReleaseAndGetButtonAfterAdminUpgrade(t *testing.
 	c.checkTapAnswersCall(ntfy, "dave")
 }
 
-// checkTapAnswersCall lets alice call #lobby, and the user tap the button of the push.
+// checkTapAnswersCall lets alice call #lobby, and the user tap the button of the push. The leader must have --push-text.
 func (c teamWithPush) checkTapAnswersCall(ntfy *pushServer, user string) {
 	t, d := c.t, clusterDriver{c.t, c.nodes[0]}
 	d.mustExec("alice", "send --call lobby the level is raised")
 	push := ntfy.await(t, c.topics[user])
-	if len(push.Actions) != 1 || push.Actions[0].Label != "I am coming" {
-		t.Fatalf("want a call with the button, and %s has got %+v", user, push)
+	if len(push.Actions) != 1 || push.Actions[0].Label != "I am coming" || !strings.Contains(push.Message, "the level is raised") {
+		t.Fatalf("want a call with its text and the button, and %s has got %+v", user, push)
 	}
 	push.Actions[0].tap(t)
 	rig.Eventually(t, waitTimeout, "the tap is posted", func() bool {
 		return strings.Contains(d.mustExec("alice", "history lobby").Out, user+" is coming")
 	})
-	sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby").Want(t, exitRefused, `"coming":["`+user+`"]`)
+	sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby").Want(t, exitRefused, `"coming":\["`+user+`"\]`)
 }
 
 func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {

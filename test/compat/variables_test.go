@@ -29,7 +29,7 @@ func probeEnvVars(t *testing.T, commands listing) (effects, metrics listing) {
 		"MONIKER_ADVERTISE_SSH=localhost:2022", "MONIKER_METRICS=" + n1.metrics, "MONIKER_PROXY_FROM=192.0.2.0/24",
 		"MONIKER_BACKUP_DIR=" + t.TempDir(), "MONIKER_BACKUP_EVERY=5h", "MONIKER_BACKUP_KEEP=11",
 		"MONIKER_LOG_FORMAT=json", "MONIKER_LOG_LEVEL=warn",
-		"MONIKER_PUSH=" + push.url, "MONIKER_PUSH_TOKEN=" + rig.TokenFile(t, "tk_file"),
+		"MONIKER_PUSH=" + push.url, "MONIKER_PUSH_TOKEN=" + rig.TokenFile(t, "tk_file"), "MONIKER_PUSH_TEXT=true",
 	}
 	v.recordServeCommand(n1, options, "MONIKER_INIT=yes", secretEnvVar)
 	advertised := "MONIKER_ADVERTISE_PEER=" + strings.Replace(n2.Peer, "127.0.0.1", "localhost", 1)
