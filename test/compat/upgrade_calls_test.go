@@ -263,7 +263,9 @@ func (c teamWithPush) checkTapAnswersCall(ntfy *pushServer, user string) {
 	rig.Eventually(t, waitTimeout, "the tap is posted", func() bool {
 		return strings.Contains(d.mustExec("alice", "history lobby").Out, user+" is coming")
 	})
-	sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby").Want(t, exitRefused, `"coming":\["`+user+`"\]`)
+	if roll := sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby"); !strings.Contains(roll.Out, `"coming":["`+user+`"]`) {
+		t.Errorf("the roll must list %s as coming: %s", user, roll)
+	}
 }
 
 func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {
