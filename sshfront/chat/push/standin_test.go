@@ -12,6 +12,7 @@ import (
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/fronttest"
+	"moniker/test/support/testkey"
 )
 
 func (f *fixture) state() pushstate.State { return f.own().State }
@@ -155,5 +156,18 @@ func TestOnePushThatHangsDespiteGoodChecksIsFailure(t *testing.T) {
 		f.call("bob", "#ops", "outage")
 		f.Wait(11 * time.Second)
 		f.AssertEqual("state", f.state(), pushstate.Failing)
+	})
+}
+
+func TestRelievedLeaderDoesNotRepeatCallThatWasTapped(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.setOther(pushstate.Working)
+		f.answerAllWith(refuseWith(503))
+		call := f.call("bob", "#ops", "outage")
+		f.Wait(10 * time.Second)
+		f.ApplyAdmin(fsm.Tap{Who: testkey.ID("alice"), Topic: "topic-of-alice", Place: "#ops", Call: call})
+		f.requestsWithin(2 * time.Second)
+		f.answerAllWith(nil)
+		f.expectWithin(5 * time.Minute)
 	})
 }

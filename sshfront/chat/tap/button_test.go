@@ -41,7 +41,7 @@ func TestButtonIsInLanguageOfUser(t *testing.T) {
 
 func TestButtonAnswersNewestCallOfEachPlaceThatPushShows(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		rooms := []string{"a", "b", "c", "d"}
+		rooms := []string{"a", "b", "c"}
 		for _, room := range rooms {
 			f.JoinRoom("bob", room)
 			f.JoinRoom("alice", room)
@@ -50,15 +50,15 @@ func TestButtonAnswersNewestCallOfEachPlaceThatPushShows(t *testing.T) {
 		f.WaitIdle()
 		f.ntfy.takePushes()
 
-		f.call("#spare", "does not fit into the push")
-		f.call("#a", "older")
-		a := f.call("#a", "newer")
-		b, c, d := f.call("#b", "b"), f.call("#c", "c"), f.call("#d", "d")
+		f.call("#a", "does not fit into the five lines")
+		f.call("#ops", "older")
+		ops := f.ApplyAsUser("carol", fsm.Post{Room: "#ops", Text: "newer", Form: fsm.Here | fsm.Call})
+		b, c := f.call("#b", "b"), f.call("#c", "c")
 		direct := f.ApplyAsUser("bob", fsm.Post{To: "alice", Text: "you", Form: fsm.Call})
 		p := f.nextPush()
-		f.AssertEqual("ticket", p.Actions[0].Body, mint("alice", direct, d, c, b, a))
+		f.AssertEqual("ticket", p.Actions[0].Body, mint("alice", direct, c, b, ops))
 		f.tap(p)
-		f.assertComing("alice #a", "alice #b", "alice #c", "alice #d", "alice @bob")
+		f.assertComing("alice #b", "alice #c", "alice #ops", "alice @bob")
 	})
 }
 
