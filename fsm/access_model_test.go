@@ -141,8 +141,12 @@ func (g *logGenerator) randomLevel4Command() Command {
 	return JoinTeam{g.randomNick(), g.randomIdentity(), alice}
 }
 
-// randomAccessCommand returns a random command that affects keys, the allowlist, operators, nicknames or push topics.
+// randomAccessCommand returns a random command that affects keys, the allowlist, operators, nicknames or push topics,
+// or a tap.
 func (g *logGenerator) randomAccessCommand() Command {
+	if g.s.Level() >= 8 && g.oneIn(5) {
+		return g.randomTapCommand(upgradedIncA)
+	}
 	s, who, key := g.randomSession(upgradedIncA), g.randomIdentity(), g.randomIdentity().First()
 	all := []Command{
 		Allow{Identity: who}, Allow{Identity: who}, Disallow{Identity: who}, AddOperator{Identity: who}, RemoveOperator{who},
@@ -210,7 +214,7 @@ func TestLoginAccessMatchesReferenceModelAfterUpgrade(t *testing.T) {
 			}
 		})
 	}
-	for _, k := range []Kind{KindDisallowKey, KindJoinTeam, KindLeaveTeam, KindAddKey, KindAssignKey, KindRemoveKey, KindRevokeKey, KindSetPush} {
+	for _, k := range []Kind{KindDisallowKey, KindJoinTeam, KindLeaveTeam, KindAddKey, KindAssignKey, KindRemoveKey, KindRevokeKey, KindSetPush, KindTap} {
 		if !accepted[k] {
 			t.Errorf("no command of kind %d was accepted", k)
 		}

@@ -21,6 +21,8 @@
 //     room names look alike (package room).
 //   - Every grant of a nickname has a larger fencing token than all earlier grants. A Post changes nothing if it
 //     carries a stale token, or if it comes from a session whose node lease has ended.
+//   - A [Tap] is the only message without a session. It changes nothing unless it carries its user's current push topic,
+//     and that topic is not exposed. It is posted under a nickname that the user owns at that entry.
 //   - Cluster time comes from the timestamp that the leader puts into each entry, and never goes backwards. Deadlines
 //     take effect only in a Tick.
 //   - A numbered command is executed exactly once (package stream).

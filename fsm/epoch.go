@@ -90,7 +90,7 @@ func (s *State) SuspendLogins() {
 }
 
 // LoginsSuspended reports whether nodes must refuse every login, even an operator's. A SetSetting for the allowlist
-// ends that. No command depends on the result, so users keep their keys, rights and push topics, and the mark works at
+// ends that. Only Tap depends on the result, so users keep their keys, rights and push topics, and the mark works at
 // every feature level.
 func (s *State) LoginsSuspended() bool {
 	row, _ := s.setting.Row(setting.Allowlist)

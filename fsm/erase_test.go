@@ -141,7 +141,7 @@ func TestStateAndArchiveAgreeAfterRandomErasures(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range []Kind{KindPost, KindReact, KindForgetUser, KindForgetSelf, KindDeleteRoom, KindDeleteMessage, KindClear} {
+	for _, k := range []Kind{KindPost, KindTap, KindReact, KindForgetUser, KindForgetSelf, KindDeleteRoom, KindDeleteMessage, KindClear} {
 		if accepted[k] == 0 {
 			t.Errorf("no command of kind %d was accepted", k)
 		}

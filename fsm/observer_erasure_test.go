@@ -66,7 +66,8 @@ func (o *observer) checkUserErasure(t *observedEntry, e turn.Event) {
 	maps.DeleteFunc(o.keys, func(_ id.Fingerprint, k keyring.Key) bool { return k.Who == who })
 }
 
-// deleteUserRecords deletes the invitations, preferences, idempotency keys and ignore list entries of an event's user.
+// deleteUserRecords deletes the invitations, preferences, push topic, idempotency keys and ignore list entries of an
+// event's user.
 func (o *observer) deleteUserRecords(t *observedEntry, e turn.Event) {
 	t.deletedUsers[e.Identity] = e.ID
 	maps.DeleteFunc(o.rooms.invited, func(p room.Participant, _ bool) bool { return p.Who == e.Identity })
@@ -77,6 +78,7 @@ func (o *observer) deleteUserRecords(t *observedEntry, e turn.Event) {
 	}
 	o.deletedUserPosts = append(o.deletedUserPosts, o.idempotencyKeys[e.Identity]...)
 	delete(o.idempotencyKeys, e.Identity)
+	delete(o.topics, e.Identity)
 	delete(o.ignores, e.Identity)
 	for _, ignored := range o.ignores {
 		delete(ignored, e.Identity)

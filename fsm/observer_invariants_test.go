@@ -48,7 +48,7 @@ func (o *observer) checkEvents(t *observedEntry) {
 			delete(o.names, e.Key)
 			o.removeDepartedGuest(t, e)
 		case turn.Said:
-			o.checkAuthorFencing(e)
+			o.checkMessageEvent(t, e)
 			if !o.rooms.keepsNothing[e.Place] {
 				o.messages[e.Place] = append(o.messages[e.Place], messageRecord{at: e.ID, text: e.Text, by: e.Identity})
 			}
@@ -63,6 +63,7 @@ func (o *observer) checkEvents(t *observedEntry) {
 			}
 		case turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged:
 			o.checkProfileEvent(e)
+			o.recordPushTopic(t, e)
 		case turn.KeyAdded, turn.KeyRemoved:
 			print := id.Fingerprint(e.Key)
 			o.keys[print] = keyring.Key{Print: print, Who: e.Identity, Removed: e.Kind == turn.KeyRemoved}
@@ -139,6 +140,16 @@ func (o *observer) checkNickExpiry(t *observedEntry, e turn.Event) {
 	case was.State == lease.Held && minGrace > 0, was.State != lease.Held && was.Until > o.now:
 		o.recordViolation(neverEarly, "%q ends at %d, and was promised until %d", e.Key, o.now, was.Until)
 	}
+}
+
+// checkMessageEvent checks that the author of a message may post it. A message without a session must be a tap.
+func (o *observer) checkMessageEvent(t *observedEntry, e turn.Event) {
+	if e.Session == (id.Session{}) {
+		o.checkTapEvent(t, e)
+		return
+	}
+	o.checkAuthorFencing(e)
+	o.checkPostAllowed(e)
 }
 
 // checkAuthorFencing checks that an event comes from a session of a live incarnation, and carries the current fencing
@@ -283,6 +294,8 @@ func (o *observer) checkPosts(t *observedEntry) {
 			}
 		case Post:
 			o.checkPostAnswer(t, c, a)
+		case Tap:
+			o.checkTapAnswer(t, c, a)
 		}
 	}
 	for place, all := range o.messages {
@@ -321,20 +334,25 @@ func (o *observer) checkPostAnswer(t *observedEntry, c Post, a Answer) {
 	if e.Token != c.Token || e.Session != c.Session {
 		o.recordViolation(fenced, "%v says something under token %d, and it is told as %v's under %d", c.Session, c.Token, e.Session, e.Token)
 	}
-	if c.IdempotencyKey == "" {
-		return
+	if c.IdempotencyKey != "" {
+		o.recordIdempotencyKey(t, e, c.IdempotencyKey)
 	}
+}
+
+// recordIdempotencyKey records the key of a message, and checks that its author has not used the key recently.
+func (o *observer) recordIdempotencyKey(t *observedEntry, e turn.Event, key string) {
+	post := users.KeyedPost{ID: key, At: e.ID}
 	if t.deletedUsers[e.Identity].After(e.ID) {
-		o.deletedUserPosts = append(o.deletedUserPosts, before)
+		o.deletedUserPosts = append(o.deletedUserPosts, post)
 		return
 	}
 	mine := o.idempotencyKeys[e.Identity]
 	for _, l := range mine {
-		if l.ID == c.IdempotencyKey {
-			o.recordViolation(exactlyOnce, "%s says line %s at %v and said it at %v", e.Identity, c.IdempotencyKey, e.ID, l.At)
+		if l.ID == key {
+			o.recordViolation(exactlyOnce, "%s says line %s at %v and said it at %v", e.Identity, key, e.ID, l.At)
 		}
 	}
-	mine = append(mine, users.KeyedPost{ID: c.IdempotencyKey, At: e.ID})
+	mine = append(mine, post)
 	o.idempotencyKeys[e.Identity] = mine[max(0, len(mine)-users.MaxKeyedPosts):]
 }
 

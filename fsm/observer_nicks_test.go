@@ -25,6 +25,16 @@ func hasAccepted[C Command](t *observedEntry, matches func(C) bool) bool {
 	return false
 }
 
+// findCause returns the accepted command of type C whose answer names an event of the entry.
+func findCause[C Command](t *observedEntry, e turn.Event) (cause C, found bool) {
+	for i, p := range t.entry.Proposals {
+		if c, ok := p.Command.(C); ok && t.isAccepted(i) && t.out.Answers[i].Event == e.ID {
+			return c, true
+		}
+	}
+	return cause, false
+}
+
 // claimant returns the user for whom an Attach or Claim is made, and "" for other commands.
 func (o *observer) claimant(c Command) id.Identity {
 	switch c := c.(type) {

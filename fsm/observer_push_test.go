@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 
 	"moniker/fsm/id"
@@ -16,6 +17,28 @@ func pushTopics(s *State) map[id.Identity]string {
 		}
 	}
 	return topics
+}
+
+// secretPushTopics returns the push topics that are not exposed. The observer reads them between entries, because the
+// eviction of a user deletes a topic without an event. checkPushTopics checks what is read.
+func secretPushTopics(s *State) map[id.Identity]string {
+	topics := pushTopics(s)
+	maps.DeleteFunc(topics, func(who id.Identity, _ string) bool { return s.Profiles().OfUser(who).PushTopicExposed })
+	return topics
+}
+
+// recordPushTopic follows a user's topic through an entry. An event without a session revokes or exposes the topic.
+func (o *observer) recordPushTopic(t *observedEntry, e turn.Event) {
+	if e.Kind != turn.ProfileChanged || e.Key != string(profile.Push) {
+		return
+	}
+	c, byUser := findCause[SetPush](t, e)
+	switch {
+	case !byUser, e.Text == "":
+		delete(o.topics, e.Identity)
+	case o.topics[e.Identity] == "":
+		o.topics[e.Identity] = c.Topic
+	}
 }
 
 // checkPushTopics checks the topics that users had before the entry. The loss of a key exposes a topic. From level 7,

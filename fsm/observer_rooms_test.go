@@ -133,8 +133,6 @@ func (o *observer) checkRoomEvent(t *observedEntry, e turn.Event) {
 		delete(r.invited, seat)
 	case turn.Banned, turn.Muted, turn.Unbanned, turn.Unmuted:
 		o.checkBanEvent(t, e)
-	case turn.Said:
-		o.checkPostAllowed(e)
 	}
 }
 

@@ -52,6 +52,8 @@ type observer struct {
 	loginKeys        map[id.Session]id.Fingerprint  // the key of each session
 	keys             map[id.Fingerprint]keyring.Key // the owner of each key according to the events
 	codes            map[keyring.Proof]id.Time      // the expiry time of each code for adding a key
+	topics           map[id.Identity]string         // the push topics that are not exposed, at the current event
+	taps             []tapRecord
 	rooms            roomRecords
 	allowlist        allowlistRecord
 	previous         stateSummary // the state after the previous entry
@@ -128,7 +130,7 @@ func newObserver(s *State) *observer {
 		incs: map[id.Incarnation]*incarnationRecord{}, messages: map[string][]messageRecord{}, idempotencyKeys: map[id.Identity][]users.KeyedPost{},
 		preferences: map[preferenceKey]string{}, ignores: map[id.Identity]map[id.Identity]bool{},
 		loginKeys: map[id.Session]id.Fingerprint{}, keys: map[id.Fingerprint]keyring.Key{}, codes: map[keyring.Proof]id.Time{},
-		previous: summarizeState(s), rooms: newRoomRecords(s), allowlist: readAllowlist(s),
+		previous: summarizeState(s), rooms: newRoomRecords(s), allowlist: readAllowlist(s), topics: secretPushTopics(s),
 	}
 	for key, n := range o.previous.names {
 		o.nicks[key], o.names[key] = n.Nick, nickRecord{owner: n.Owner, token: n.Token, registered: n.Registered, team: n.Team}
@@ -233,6 +235,7 @@ func (o *observer) checkEntry(index id.Index, term uint64, e Entry, out Outcome,
 	o.checkBanExpiry(t)
 	o.previous = t.after
 	o.allowlist = readAllowlist(t.s)
+	o.topics = secretPushTopics(t.s)
 	return o.firstViolation
 }
 

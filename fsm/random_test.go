@@ -31,6 +31,7 @@ type logGenerator struct {
 	// registrations holds the Register commands generated so far, which are replayed as delayed duplicates. New
 	// registrations use fresh incarnation IDs, because real IDs are random and do not repeat.
 	registrations []Register
+	taps          []Tap // the taps generated so far, which other nodes propose again
 
 	mix  commandMix
 	rows []archival.Row // the rows sent to the archive so far, if the test records them
@@ -270,6 +271,9 @@ func (g *logGenerator) randomKeyCommand(s id.Session) Command {
 func (g *logGenerator) randomCommand(from id.Incarnation) Command {
 	if g.mix == mixLimits && g.oneIn(2) {
 		return g.randomClaim(from)
+	}
+	if g.s.Level() >= 8 && g.oneIn(10) {
+		return g.randomTapCommand(from)
 	}
 	if g.s.Level() >= 3 && g.oneIn(16) {
 		return g.randomErasureCommand(g.randomSession(from))

@@ -54,7 +54,7 @@
 //   - Cleaning up an ended incarnation in batches of a thousand. The model cleans up in one step.
 //   - The periodic sweep that detaches sessions without a client. In the real code, the sweep is only a fallback for
 //     the rule detachFollows, and it runs too late to satisfy the invariant "No ghosts".
-//   - Look-alike nicknames, guests, registration, rooms, all limits except the session limit, snapshots, restoring
+//   - Look-alike nicknames, guests, registration, rooms, taps, all limits except the session limit, snapshots, restoring
 //     into a new epoch, node removal, admin commands, Exit, and idempotency keys. In the real code, idempotency keys
 //     are only a fallback for the rule unsentAfterEnd.
 //   - Liveness. The model checks only time bounds, not that something eventually happens.
