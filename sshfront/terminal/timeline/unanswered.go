@@ -11,8 +11,8 @@ import (
 )
 
 // A direct message is printed above the prompt of any place, so the next key marks it as read. Its count stays until
-// the user enters the conversation at this terminal, or answers at any, so that Alt-A still leads there. The count of
-// such a conversation starts before its read position.
+// the user enters the conversation at this terminal, or answers at any, so that Alt-A still leads there. Saying that
+// one is coming is no answer. The count of such a conversation starts before its read position.
 
 // withUnanswered extends the unread messages of a conversation by the read ones that are counted and have no answer.
 // It returns a room unchanged.
@@ -23,7 +23,7 @@ func (t *Timeline) withUnanswered(st *fsm.State, p mention.Place) mention.Place 
 	}
 	from := count.read
 	for _, m := range st.History().After(p.Name, from) {
-		if m.From == t.identity() && m.To != m.From {
+		if m.From == t.identity() && m.To != m.From && !fsm.IsComing(&m) {
 			from = m.ID
 		}
 	}
