@@ -10,6 +10,7 @@
 //	roll_random_test.go    the roll call, compared with roll_model_test.go after the actions of roll_scenario_test.go
 //	scheduling_test.go     which work waits for the scheduler
 //	search_test.go         /search and the search command
+//	tap_test.go            how the interfaces show a tap, and that it marks nothing as read
 //
 // The test of the roll call names its seed, and RAPID_SEED selects those of its long run. The other tests are fixed
 // scenarios. Repeat them to look for a failure that depends on timing:

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -72,6 +73,14 @@ func TestUserIsComingUntilTheyAnswerInAnotherWay(t *testing.T) {
 		{"nothing", func(*night, id.Event) {}, coming},
 		{"a login", func(n *night, _ id.Event) { n.Attach("dave") }, coming},
 		{"a job's message", func(n *night, _ id.Event) { n.runJob("dave", fsm.Post{Room: "#ops", Text: "Build 214 is done"}) }, coming},
+		{"its eviction from memory", func(n *night, _ id.Event) {
+			n.ApplyAdmin(fronttest.SettingCommand(setting.LimitRoomMessages, messagesInMemory))
+			for range 2 * messagesInMemory {
+				n.Post("alice", "ops", "more")
+			}
+			n.WaitIdle()
+			n.AssertEqual("messages in memory", len(n.InMemoryMessages("ops")), messagesInMemory)
+		}, coming},
 		{"a message", func(n *night, _ id.Event) { n.Post("dave", "ops", "here") }, arrived},
 		{"the text without /me", func(n *night, _ id.Event) { n.Post("dave", "ops", fsm.ComingText) }, arrived},
 		{"a join", func(n *night, _ id.Event) { n.JoinRoom("dave", "spare") }, arrived},
