@@ -97,12 +97,12 @@ func (s *State) eventOfTap(c Tap) (e turn.Event, _ Answer) {
 // nickOfAbsent returns the nickname for a user who acts or is addressed without a session. Of the nicknames that the
 // user owns, it prefers the team nickname, and then the one that was used last.
 func (s *State) nickOfAbsent(who id.Identity) (best lease.Ownership, found bool) {
+	if name, ofTeam := s.TeamNick(who); ofTeam {
+		return s.lease.Row(name.Key), true
+	}
 	user, _ := s.users.Get(who)
 	for _, key := range s.lease.Owned(who) {
-		switch n := s.lease.Row(key); {
-		case n.Team:
-			return n, true
-		case !found, n.Display == user.Nick:
+		if n := s.lease.Row(key); !found || n.Display == user.Nick {
 			best = n
 			found = true
 		}

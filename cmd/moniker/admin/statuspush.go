@@ -108,7 +108,7 @@ func formatClosedTopics(s cluster.Status) (lines string) {
 		lines += "The topics differ because the tokens do. Give all nodes the same --push-token.\n"
 	}
 	if len(nodes) > 0 {
-		lines += "The button then appears within a minute. If it does not, the node's log has the cause.\n"
+		lines += "The button then appears within a minute. If it does not, the node's log has the cause, such as a proxy that buffers.\n"
 	}
 	return lines
 }

@@ -114,7 +114,7 @@ func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
 		openA    = "  ntfy access moniker answers-a read-only\n  ntfy access everyone answers-a write-only\n"
 		openB    = "  ntfy access moniker answers-b read-only\n  ntfy access everyone answers-b write-only\n"
 		differ   = "The topics differ because the tokens do. Give all nodes the same --push-token.\n"
-		appears  = "The button then appears within a minute. If it does not, the node's log has the cause.\n"
+		appears  = "The button then appears within a minute. If it does not, the node's log has the cause, such as a proxy that buffers.\n"
 	)
 	for _, c := range []struct {
 		n1, n2, n3 string // the closed topic of each node

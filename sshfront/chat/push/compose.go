@@ -76,8 +76,8 @@ func (p *Pusher) compose(who id.Identity, rows []archival.Row, partial bool) (n 
 	return n, true
 }
 
-// callsToAnswer returns the calls that the button of a push answers: the first call of each place in shown, unless the
-// state would refuse the tap.
+// callsToAnswer returns the calls that the button of a push answers: the newest call of each place, unless the state
+// would refuse the tap. shown must be in the order of selectLines.
 func callsToAnswer(st *fsm.State, who id.Identity, topic string, shown []archival.Row) (calls []id.Event) {
 	seen := map[string]bool{}
 	for _, row := range shown {

@@ -88,8 +88,8 @@ func (all mailboxes) of(key mailboxKey) *mailbox {
 	return all[key]
 }
 
-// removeTapped removes the calls that a tap of their user follows. Only a node that takes over may do that, because the
-// tap can be for an earlier call, and the user has then not seen the later one.
+// removeTapped removes the calls that a tap of their user follows. It is for a node that takes over, which cannot know
+// what was pushed. A node that is already pushing must not use it, because the tap can be for an earlier call.
 func (all mailboxes) removeTapped(view func(func(*fsm.State))) {
 	for _, b := range all {
 		if !b.isForCalls() {

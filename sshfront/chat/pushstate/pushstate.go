@@ -30,8 +30,8 @@ type Report struct {
 	State State
 	Cause string // tells operators why the state is Limited or Failing
 
-	// ClosedTopic is the topic for taps if the node has tried it in vain, so that its calls have no button. It does not
-	// affect State. Only operators may see it.
+	// ClosedTopic is the topic for taps if the node has failed to subscribe or post there, so that its calls have no
+	// button. It does not affect State. Only operators may see it.
 	ClosedTopic string
 }
 

@@ -25,7 +25,7 @@ type facts struct {
 	testText, testURL string // the last test post
 	provenURL         string // the address of a test that has come back; empty after a refused test
 	isReadRefused     bool
-	failure           error // the last one, if any
+	failure           error // the last failure of a subscription or a test; may be nil
 }
 
 // buttonURL returns the address to which a button posts, or "" if the node offers no button.
@@ -36,7 +36,7 @@ func (f facts) buttonURL() string {
 	return f.provenURL
 }
 
-// isClosed reports whether the node has tried the topic in vain.
+// isClosed reports whether the node offers no button because of a failure, rather than for lack of a first test.
 func (f facts) isClosed() bool { return f.failure != nil && f.buttonURL() == "" }
 
 // access keeps the facts, and logs when the button goes or returns. Its methods are safe for concurrent use.

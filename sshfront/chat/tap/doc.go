@@ -11,8 +11,8 @@
 // A button that does nothing is worse than none, because an iPhone shows no failure. A node therefore offers it only
 // after a test post without a login has come back, and until ntfy refuses the topic.
 //
-// Anybody who knows the topic's name can post to it. A node reads the stream at a bounded rate into a bounded queue, and
-// pauses between its searches for users. A flood therefore delays taps, but neither pushes nor the chat.
+// Any client that knows the topic's name can post to it. A node reads the stream at a bounded rate into a bounded queue,
+// and pauses between its searches for users. A flood therefore delays taps, but neither pushes nor the chat.
 //
 //	ticket.go    the ticket and the topic's name
 //	listener.go  the subscription and the test posts

@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -93,7 +94,8 @@ func (l *Listener) Button(label, pushTopic string, calls []id.Event) (_ Button, 
 	return Button{Action: "http", Label: label, URL: url, Body: newTicket(pushTopic, calls).String(), Clear: true}, true
 }
 
-// ClosedTopic returns the topic for taps if the node has tried it in vain, and otherwise "". It does not block.
+// ClosedTopic returns the topic for taps if the node offers no button because a subscription or a test has failed, and
+// otherwise "". It does not block.
 func (l *Listener) ClosedTopic() string {
 	if l.access.facts().isClosed() {
 		return l.config.Topic
@@ -117,12 +119,18 @@ func (l *Listener) Run(ctx context.Context) {
 			return
 		}
 		l.access.recordEndedStream(err)
-		pause := reconnectPause
-		if isRefusal(err) || err == statusError(http.StatusTooManyRequests) {
-			pause = failurePause
-		}
-		sleep(ctx, pause)
+		sleep(ctx, pauseAfter(err))
 	}
+}
+
+// pauseAfter returns the time from the end of a subscription to the next one. It is long only after ntfy's own refusals,
+// because a proxy answers with various statuses while ntfy restarts.
+func pauseAfter(err error) time.Duration {
+	switch status, _ := errors.AsType[statusError](err); status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
+		return failurePause
+	}
+	return reconnectPause
 }
 
 // listen reads one subscription, and returns why it has ended.
@@ -133,16 +141,11 @@ func (l *Listener) listen(ctx context.Context) error {
 	defer cancel(nil)
 	silence := time.AfterFunc(answerTimeout, func() { cancel(errSilent) })
 	defer silence.Stop()
-	response, err := send(ctx, l.config.Server.Do, http.MethodGet, l.topicURL()+"/json?since="+replay, "")
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
 	onOpen := sync.OnceFunc(func() {
 		l.access.recordOpenStream()
 		testing.Go(func() { l.keepTesting(ctx) })
 	})
-	return readStream(ctx, response.Body, func(e event) {
+	err := l.subscribe(ctx, func(e event) {
 		silence.Reset(silenceTimeout)
 		switch e.Kind {
 		case "open":
@@ -151,6 +154,16 @@ func (l *Listener) listen(ctx context.Context) error {
 			l.receive(ctx, e.Message)
 		}
 	})
+	return cmp.Or(context.Cause(ctx), err) // the errors of HTTP/2 lack the cause
+}
+
+func (l *Listener) subscribe(ctx context.Context, handle func(event)) error {
+	response, err := send(ctx, l.config.Server.Do, http.MethodGet, l.topicURL()+"/json?since="+replay, "")
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	return readStream(ctx, response.Body, handle)
 }
 
 // receive queues a message if it is a ticket. While the queue is full, the rest of the stream waits at the server.

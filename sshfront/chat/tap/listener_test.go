@@ -91,6 +91,8 @@ func TestButtonStaysUntilNtfyRefusesTopic(t *testing.T) {
 			{rules{readStatus: http.StatusTooManyRequests}, time.Minute, true},
 			{rules{readStatus: http.StatusForbidden}, time.Minute, false},
 			{rules{}, time.Minute, true},
+			{rules{readStatus: http.StatusNotFound}, time.Minute, false},
+			{rules{}, 5 * time.Second, true},
 			{rules{writeStatus: http.StatusTooManyRequests}, time.Hour, true},
 			{rules{writeStatus: http.StatusForbidden}, time.Minute, false},
 			{rules{}, time.Minute, true},

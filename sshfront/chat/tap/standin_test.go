@@ -144,7 +144,7 @@ func respondWith(status int) *http.Response {
 func (s *standIn) subscribeLocked(ctx context.Context) io.ReadCloser {
 	r, w := io.Pipe()
 	s.streams = append(s.streams, w)
-	context.AfterFunc(ctx, func() { w.CloseWithError(context.Cause(ctx)) })
+	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) }) // without the cause, as in HTTP/2
 	if s.rules.stream != nil {
 		go io.Copy(w, s.rules.stream(ctx))
 	} else {

@@ -24,7 +24,7 @@ type event struct {
 	Message string `json:"message"`
 }
 
-// readStream calls handle for each event, until the stream or ctx ends. It skips lines that are too long or no JSON.
+// readStream calls handle for each event, until the stream or ctx ends. It skips lines that are too long or not JSON.
 // They must not end the subscription, because the next subscription would get them again.
 func readStream(ctx context.Context, stream io.Reader, handle func(event)) error {
 	pace := rate.NewLimiter(bytesPerSecond, bytesPerSecond)

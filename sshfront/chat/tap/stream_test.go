@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -54,6 +55,15 @@ func TestFloodIsReadAtBoundedRate(t *testing.T) {
 				t.Errorf("read %d times %q in a second, and then got %v", f.read, of, err)
 			}
 		})
+	}
+}
+
+func TestOnlyTicketsWithPaddedIDsAreTooLong(t *testing.T) {
+	largest := newTicket("topic", slices.Repeat([]id.Event{{Index: math.MaxUint64, Sub: math.MaxUint32}}, MaxCalls)).String()
+	for text, want := range map[string]bool{largest: true, strings.Repeat("0", 20) + largest: false} {
+		if _, ok := parseTicket(text); ok != want {
+			t.Errorf("%s is a ticket: %v, want %v", text, ok, want)
+		}
 	}
 }
 

@@ -16,7 +16,10 @@ import (
 // MaxCalls is the number of calls that one ticket can answer.
 const MaxCalls = 5
 
-const digestBytes = 16
+const (
+	digestBytes    = 16
+	maxTicketBytes = 200 // enough for MaxCalls of the largest IDs; a node hashes a ticket once for each user
+)
 
 // TopicName returns the name of the topic for taps. The token may be empty. install.md computes the same name with
 // sha256sum, so that an operator can grant the topic before any node runs.
@@ -42,11 +45,11 @@ func newTicket(pushTopic string, calls []id.Event) ticket {
 
 func (t ticket) String() string { return t.calls + " " + hex.EncodeToString(t.mac[:]) }
 
-// parseTicket reports false for a text that is no ticket. It does not check the MAC.
+// parseTicket reports false for a text that is not a ticket. It does not check the MAC.
 func parseTicket(text string) (t ticket, ok bool) {
 	calls, digits, _ := strings.Cut(text, " ")
 	mac, err := hex.DecodeString(digits)
-	if err != nil || len(mac) != digestBytes {
+	if err != nil || len(mac) != digestBytes || len(text) > maxTicketBytes {
 		return ticket{}, false
 	}
 	t = ticket{calls: calls, mac: [digestBytes]byte(mac)}

@@ -11,8 +11,8 @@ import (
 )
 
 // A direct message is printed above the prompt of any place, so the next key marks it as read. Its count stays until
-// the user enters the conversation at this terminal, or answers at any, so that Alt-A still leads there. Saying that
-// one is coming is no answer. The count of such a conversation starts before its read position.
+// the user enters the conversation at this terminal, or answers at any, so that Alt-A still leads there. A tap does
+// not end the count. The count of such a conversation starts before its read position.
 
 // withUnanswered extends the unread messages of a conversation by the read ones that are counted and have no answer.
 // It returns a room unchanged.
