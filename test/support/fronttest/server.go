@@ -59,7 +59,7 @@ func StartServerOnListener(t testing.TB, ln net.Listener, node *fakecluster.Node
 		name = "n2"
 	}
 	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: host.Config{
-		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime,
+		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime, PushTransport: acceptingNtfy{},
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}
 	if configure != nil {

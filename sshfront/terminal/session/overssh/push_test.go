@@ -2,10 +2,7 @@ package overssh
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"regexp"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,12 +16,6 @@ import (
 	"moniker/test/support/testkey"
 )
 
-type acceptingNtfy struct{}
-
-func (acceptingNtfy) RoundTrip(*http.Request) (*http.Response, error) {
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"id":"sPs71M8A2T"}`))}, nil
-}
-
 func TestPushMatchesGoldenScreens(t *testing.T) {
 	address := regexp.MustCompile(`ntfy.example.org/moniker-(\n?[a-z2-7_]){26}`)
 	for _, width := range []int{80, 40} {
@@ -33,7 +24,7 @@ func TestPushMatchesGoldenScreens(t *testing.T) {
 			w := fakecluster.New(t)
 			w.Set(setting.RegistrationAuto, 0)
 			withPush := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
-				c.PushURL, c.PushTransport = "https://ntfy.example.org", acceptingNtfy{}
+				c.PushURL = "https://ntfy.example.org"
 			})
 			logIn := func(h *fronttest.Server, lines ...string) *fronttest.User {
 				u := h.OpenShell(h.Dial("bob", "bob"), true, width, height)
@@ -65,7 +56,7 @@ func TestChangeOfPushServerMatchesGoldenScreen(t *testing.T) {
 		before := startTeamServer(t)
 		enter(logInAsPerson(before, "bob", width, height), "/set push text", "/quit")
 		after := fronttest.StartServer(t, before.Cluster.N2, func(c *sshfront.Config) {
-			c.PushURL, c.PushTransport = "https://push.example.org", acceptingNtfy{}
+			c.PushURL = "https://push.example.org"
 		})
 		alice := logInAsPerson(after, "alice", width, height)
 		enter(alice, "@all the database is down")
