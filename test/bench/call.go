@@ -2,13 +2,15 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"sync"
 	"time"
+
+	"moniker/test/support/fakentfy"
 )
 
 const (
@@ -18,21 +20,16 @@ const (
 	callText       = "we need you"
 )
 
-// slowNtfy stands in for a distant ntfy server.
+// slowNtfy stands in for an ntfy server that is slow to accept a push.
 type slowNtfy struct {
-	*httptest.Server
-	accepted chan []byte // the body of each request
+	*fakentfy.Server
+	accepted chan []byte // the body of each push
 }
 
 func startSlowNtfy(capacity int) *slowNtfy {
 	n := &slowNtfy{accepted: make(chan []byte, capacity)}
-	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost { // a node checks the server
-			return
-		}
-		body, _ := io.ReadAll(r.Body)
+	n.Server = fakentfy.Start(fakentfy.Handler(func(_ context.Context, body []byte) {
 		<-time.After(ntfyDelay)
-		_, _ = io.WriteString(w, pushAccepted)
 		select {
 		case n.accepted <- body:
 		default:

@@ -1,20 +1,18 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"sync/atomic"
 	"time"
+
+	"moniker/test/support/fakentfy"
 )
 
-const (
-	pushDelay    = 30 * time.Second // how long a mention must stay unread before it is pushed
-	pushAccepted = `{"id":"standin00001"}`
-)
+const pushDelay = 30 * time.Second // how long a mention must stay unread before it is pushed
 
 type pushVariant struct {
 	name      string
@@ -54,18 +52,13 @@ func measurePush(b *bench) error {
 // the number of requests to the report, and fails if there were none.
 func (v pushVariant) measure(b *bench, g *processGroup) (cost trafficStats, err error) {
 	var requests atomic.Int64
-	ntfy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost { // the nodes also check the server
-			requests.Add(1)
-		}
-		_, _ = io.Copy(io.Discard, r.Body) // net/http detects the client's timeout only after the body is read
+	ntfy := fakentfy.Start(fakentfy.Handler(func(ctx context.Context, _ []byte) {
+		requests.Add(1)
 		if v.hangs {
-			<-r.Context().Done()
+			<-ctx.Done()
 		}
-		_, _ = io.WriteString(w, pushAccepted)
 	}))
 	defer ntfy.Close()
-	defer ntfy.CloseClientConnections()
 	if g.profileDir != "" {
 		g.profileDir = filepath.Join(g.profileDir, v.name)
 	}

@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/long"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
@@ -58,6 +61,12 @@ func findTopic(t *testing.T, server, answer string) string {
 	return match[1]
 }
 
+// answersTopic returns the topic to which phones post their taps, if the nodes have a token.
+func answersTopic(token string) string {
+	hash := sha256.Sum256([]byte(token))
+	return fmt.Sprintf("answers-%x", hash[:16])
+}
+
 // getPage returns the body of a page, and fails the test unless it contains all the texts.
 func getPage(t *testing.T, url string, texts ...string) string {
 	t.Helper()
@@ -81,12 +90,15 @@ func getPage(t *testing.T, url string, texts ...string) string {
 func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 	long.SkipIfShort(t, "it starts a node")
 	acquireDemoSlot(t)
-	var requests rig.Output
-	standIn := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	var requests, pushes rig.Output
+	ntfy := fakentfy.Handler(func(_ context.Context, body []byte) {
 		var push struct{ Topic string }
-		json.NewDecoder(r.Body).Decode(&push)
-		io.WriteString(&requests, r.Method+" "+r.RequestURI+" "+r.Header.Get("Authorization")+" "+push.Topic+"\n")
-		io.WriteString(w, `{"id":"standin00001"}`)
+		json.Unmarshal(body, &push)
+		fmt.Fprintln(&pushes, push.Topic)
+	})
+	standIn := fakentfy.Start(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintln(&requests, r.Method, r.RequestURI, r.Header.Get("Authorization"))
+		ntfy.ServeHTTP(w, r)
 	}))
 	defer standIn.Close()
 	d := newDemoWithCleanup(t)
@@ -99,6 +111,8 @@ func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 
 	topic := findTopic(t, standIn.URL, pipeLines(t, n, "alice", "/register\n/set push on\n/notify test", testPushAccepted))
 	getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 1\n", "\nmoniker_push_sent_total 1\n", "\nmoniker_push_failures_total 0\n")
+	answers := answersTopic(madeUpPushToken)
+	requests.Await(t, "POST /"+answers)
 
 	if long.Enabled() {
 		backup := filepath.Join(d.base, "backup")
@@ -111,8 +125,14 @@ func TestNodePushesWithItsTokenAndItsRestoredBackupDoesNot(t *testing.T) {
 		pipeLines(t, n, "alice", "/notify test", "Push is not set up")
 		getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_enabled 0\n")
 	}
-	check, push := "GET /v1/account Bearer "+madeUpPushToken+" \n", "POST / Bearer "+madeUpPushToken+" "+topic+"\n"
-	if all := requests.String(); !strings.Contains(all, check) || strings.ReplaceAll(all, check, "") != push {
-		t.Errorf("the requests are:\n%swant only checks and one push:\n%s%s", all, check, push)
+	login := "Bearer " + madeUpPushToken + "\n"
+	check := "GET /v1/account " + login
+	want := []string{"GET /" + answers + "/json?since=15m " + login, "POST / " + login, "POST /" + answers + "?up=1 \n"}
+	others := strings.ReplaceAll(requests.String(), check, "")
+	if !requests.Has(check) || !slices.Equal(slices.Sorted(strings.Lines(others)), want) {
+		t.Errorf("the requests are:\n%swant only checks, and once each:\n%s", &requests, strings.Join(want, ""))
+	}
+	if pushes.String() != topic+"\n" {
+		t.Errorf("want one push to %s, got:\n%s", topic, &pushes)
 	}
 }

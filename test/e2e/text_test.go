@@ -1,17 +1,18 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/rig"
 )
 
@@ -38,11 +39,10 @@ func splitRows(text string) []string {
 // TestEveryReaderGetsTextAsItWasSent sends hardLines to #ops by every way in, and reads them by every way out.
 func TestEveryReaderGetsTextAsItWasSent(t *testing.T) {
 	var pushes rig.Output
-	ntfy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	ntfy := fakentfy.Start(fakentfy.Handler(func(_ context.Context, body []byte) {
 		var push struct{ Topic, Message string }
-		json.NewDecoder(r.Body).Decode(&push)
+		json.Unmarshal(body, &push)
 		fmt.Fprintln(&pushes, push.Topic, push.Message)
-		io.WriteString(w, `{"id":"standin00001"}`)
 	}))
 	t.Cleanup(ntfy.Close)
 	d := startDemo(t)
