@@ -1,11 +1,11 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,21 +35,10 @@ func closeToAliceAndWebhook(t *testing.T, d *demoCluster) {
 // Alertmanager's group_wait and for the phone's first interval.
 func (s subscription) awaitPriority(t *testing.T, text string) int {
 	t.Helper()
-	type push struct {
-		Message  string
-		Priority int
-	}
-	var found push
-	rig.Eventually(t, time.Minute+waitTimeout, "a push has "+text, func() bool {
-		for line := range strings.Lines(s.stream.String()) {
-			found = push{}
-			if json.Unmarshal([]byte(line), &found) == nil && strings.Contains(found.Message, text) {
-				return true
-			}
-		}
-		return false
-	})
-	return found.Priority
+	hasText := func(p phonePush) bool { return strings.Contains(p.Message, text) }
+	rig.Eventually(t, time.Minute+waitTimeout, "a push has "+text, func() bool { return slices.ContainsFunc(readPushes(s.stream), hasText) })
+	pushes := readPushes(s.stream)
+	return pushes[slices.IndexFunc(pushes, hasText)].Priority
 }
 
 // Alertmanager and ntfy have the configurations of the manual, with its times.

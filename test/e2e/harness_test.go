@@ -409,6 +409,8 @@ type (
 		Archive    any    `json:"archive"`
 		Disk       any    `json:"disk"`
 
+		ClosedTopic string `json:"closed_tap_topic"`
+
 		ErasedSince   *string `json:"erased_text_since"`
 		ErasedOverdue bool    `json:"erased_text_overdue"`
 	}

@@ -20,7 +20,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, which take two minutes")
+var useNtfy = flag.Bool("ntfy", false, "run the tests with a real ntfy server, which take three minutes")
 
 // requireNtfy skips the test without the flag -ntfy, and requires ntfy and the other tools. The test's name must
 // contain "Ntfy", so that `.ci/run ntfy` runs it.
@@ -42,23 +42,49 @@ func readNtfySteps(t *testing.T, dir string) (config, setup string) {
 	return strings.NewReplacer("/var/cache/ntfy", dir, "/var/lib/ntfy", dir, "192.0.2.", "127.0.0.").Replace(config), setup
 }
 
-// startNtfy starts an ntfy server as the manual says, and returns its URL and a token that may publish.
-func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
+// ntfyServer is a real ntfy server on loopback.
+type ntfyServer struct {
+	url string
+	dir string   // has its files
+	env []string // lets the command ntfy find its configuration
+}
+
+// serveNtfy starts an ntfy server with the given server.yml, and waits until it answers.
+func serveNtfy(t *testing.T, d *demoCluster, config string) ntfyServer {
 	t.Helper()
 	addr, file := ports.FreeAddr(t), filepath.Join(d.base, "server.yml")
-	config, setup := readNtfySteps(t, d.base)
 	if err := os.WriteFile(file, []byte("listen-http: "+addr+"\n"+config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d.launch(t, "ntfy", "serve", "--config", file)
-	url = "http://" + addr
-	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return postJSON(url, "") != 0 })
-	env := append(slices.Clone(d.env), "NTFY_CONFIG_FILE="+file, "NTFY_PASSWORD=unused")
-	words := strings.Fields(run(t, env, "", "sh", "-ec", "cd \"$0\"\n"+setup+"cat token", d.base).Want(t, exitOK, "tk_").Out)
-	if status := postJSON(url, `{"topic":"moniker-any"}`); status != http.StatusForbidden {
+	s := ntfyServer{url: "http://" + addr, dir: d.base, env: append(slices.Clone(d.env), "NTFY_CONFIG_FILE="+file, "NTFY_PASSWORD=unused")}
+	rig.Eventually(t, waitTimeout, "ntfy is ready", func() bool { return postJSON(s.url, "") != 0 })
+	return s
+}
+
+// run runs a script as the server's operator.
+func (s ntfyServer) run(t *testing.T, script string) rig.Result {
+	t.Helper()
+	return run(t, s.env, "", "sh", "-ec", "cd \"$0\"\n"+script, s.dir).Want(t, exitOK)
+}
+
+// createToken runs a script that writes the file "token", and returns that token.
+func (s ntfyServer) createToken(t *testing.T, script string) string {
+	t.Helper()
+	s.run(t, script)
+	return strings.TrimSpace(s.run(t, "cat token").Want(t, exitOK, "tk_").Out)
+}
+
+// startNtfy starts an ntfy server as the manual says, and returns its URL and a token that may publish.
+func startNtfy(t *testing.T, d *demoCluster) (url, token string) {
+	t.Helper()
+	config, setup := readNtfySteps(t, d.base)
+	s := serveNtfy(t, d, config)
+	token = s.createToken(t, setup)
+	if status := postJSON(s.url, `{"topic":"moniker-any"}`); status != http.StatusForbidden {
 		t.Fatalf("a push without a token has the status %d", status)
 	}
-	return url, words[len(words)-1]
+	return s.url, token
 }
 
 const testPushText = "Push works."

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,24 +12,9 @@ import (
 const (
 	commitMessage = "Fix @Channel docs"
 	alertText     = "@all db1 does not answer"
-	callPriority  = 5
 )
 
-// phonePush is a message that ntfy has delivered to a phone.
-type phonePush struct {
-	Event, Message string
-	Priority       int
-}
-
-func (d outageDay) pushesTo(user string) (all []phonePush) {
-	for line := range strings.Lines(d.phones[user].String()) {
-		var p phonePush
-		if json.Unmarshal([]byte(line), &p) == nil && p.Event == "message" {
-			all = append(all, p)
-		}
-	}
-	return all
-}
+func (d outageDay) pushesTo(user string) []phonePush { return readPushes(d.phones[user]) }
 
 // addJob gives a script the account ci, as the page says.
 func (d outageDay) addJob() {

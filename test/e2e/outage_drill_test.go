@@ -44,13 +44,15 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	script := d.setUpDrill()
 	everybody := d.colleagues()
 
-	t.Log("All answer.")
+	t.Log("Those with a button only tap, and the others type.")
 	run := d.startDrill(script)
-	for _, phone := range d.phones {
-		phone.Await(t, `"priority":5`)
+	if push := awaitCall(t, d.phones["dave"]); len(push.Actions) > 0 {
+		t.Errorf("dave has replaced his key, and his push has a button: %+v", push)
 	}
-	d.answerDrill(run, 1, everybody)
-	d.checkDrillResult(run, exitOK, `^12 of 12 have answered drill's call of .* in #lobby\.\n$`)
+	d.answerDrill(run, 1, strings.Fields("alice dave erin jon lena"))
+	d.tapDrill(run, androidApp, "bob", "carol", "frank", "gina")
+	d.tapDrill(run, iPhoneApp, "hugo", "ines", "kim")
+	d.checkDrillResult(run, exitOK, `^12 of 12 have answered drill's call of .* in #lobby\.\nComing: bob, carol, frank, gina, hugo, ines, kim\.\n$`)
 
 	t.Log("Calls are turned off. All have answered the older call.")
 	d.resetTestPushLimits()
@@ -138,10 +140,24 @@ func (d outageDay) answerDrill(run *rig.Process, calls int, users []string) {
 		return run.Ended() || strings.Count(history, `"call":true`) == calls
 	})
 	for _, user := range users {
-		if run.Ended() {
-			d.Fatalf("the drill has not waited for %s:\n%s%s", user, &run.Out, &run.Err)
-		}
+		d.checkDrillWaitsFor(run, user)
 		d.typeLines(user, "chat3", "here")
+	}
+}
+
+// tapDrill lets the users press the button of the first drill's push.
+func (d outageDay) tapDrill(run *rig.Process, app phoneApp, users ...string) {
+	d.Helper()
+	for _, user := range users {
+		d.checkDrillWaitsFor(run, user)
+		d.hosts["laptop"].tap(app, d.phones[user])
+	}
+}
+
+func (d outageDay) checkDrillWaitsFor(run *rig.Process, user string) {
+	d.Helper()
+	if run.Ended() {
+		d.Fatalf("the drill has not waited for %s:\n%s%s", user, &run.Out, &run.Err)
 	}
 }
 

@@ -82,24 +82,30 @@ func TestReadmeLeadsTeamToRollCallWithNtfy(t *testing.T) {
 	_, screen, _ := strings.Cut(section, prompt+" ")
 	screen, _, _ = strings.Cut(screen, "```")
 	call, rollCall, _ := strings.Cut(screen, prompt+" ")
+	tapped := mustFindInOutput(t, call, `.* bob is coming\n`)
 	alice := newTerminal(t, "alice", laptop.demo.env, laptop.shellCommandLine(login("alice"))...)
 	alice.waitForPrompt(prompt)
-	alice.playExample(call)
+	alice.playExample(strings.TrimSuffix(call, tapped))
 	for _, phone := range phones {
-		phone.Out.Await(t, `"priority":5`)
+		awaitCall(t, &phone.Out)
 		if phone.Out.Has("please answer") {
 			t.Errorf("ntfy has seen the text: %s", &phone.Out)
 		}
 	}
-	laptop.run(login("bob"), "here\n").Want(t, exitOK)
-	alice.waitForMessage("bob", "here", waitTimeout)
+	laptop.tap(androidApp, &phones[0].Out)
+	alice.waitForMatch(0, examplePattern(tapped), waitTimeout)
 	alice.playExample(rollCall)
 }
 
-// playExample types the first line of an example, and waits for its other lines. They may show another time of day.
+// playExample types the first line of an example, and waits for its other lines.
 func (p *terminal) playExample(example string) {
 	p.t.Helper()
-	typed, shown, _ := strings.Cut(strings.TrimSpace(example), "\n")
-	pattern := regexp.MustCompile(`\d\d:\d\d`).ReplaceAllLiteralString(regexp.QuoteMeta(shown), `\d\d:\d\d`)
-	p.runStep(commandStep{typed, strings.ReplaceAll(pattern, "\n", `\s+`)})
+	typed, shown, _ := strings.Cut(example, "\n")
+	p.runStep(commandStep{typed, examplePattern(shown)})
+}
+
+// examplePattern returns a pattern for the lines of an example. They may show another time of day.
+func examplePattern(lines string) string {
+	pattern := regexp.MustCompile(`\d\d:\d\d`).ReplaceAllLiteralString(regexp.QuoteMeta(strings.TrimSpace(lines)), `\d\d:\d\d`)
+	return strings.ReplaceAll(pattern, "\n", `\s+`)
 }
