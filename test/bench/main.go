@@ -67,6 +67,14 @@
 // Ten scripts then start "rollcall --wait" together on that follower, and time out after 10 times -seconds. The room has
 // 25 messages a second, and a tenth of -users have a terminal. The baseline is the same traffic before the scripts start.
 //
+// # Taps
+//
+// The scenario "tap" calls a team that is offline and has push, and presses the buttons of the pushes. The stand-in passes
+// a tap on to the nodes at once. First, 21 members tap 100 ms apart, and each time runs until the caller's terminal
+// on a follower shows the tap. The baseline is a message that a colleague types on the other follower after each tap.
+// Half of -users then tap together, with 50 requests in flight. That time ends when "rollcall --json" lists all of them
+// as coming, and the scenario asks every 100 ms.
+//
 // # A distant client
 //
 // The scenario "far" needs Linux. It runs `moniker chat` on a terminal, and then `moniker webhook`, behind proxies that
@@ -115,6 +123,7 @@
 //	call.go        the pushes of an @all and of a /call
 //	alerts.go      a person's call during a storm of a bot's calls
 //	rollcall.go    the roll of a call, and the room while scripts wait for it
+//	tap.go         taps of the button in a call's push, until the caller and the roll have them
 //	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
@@ -179,8 +188,8 @@ func scenarios() []scenario {
 		{"morning", measureUnreadBacklog}, {"size", measureLargeState}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
-		{"call", measureCalls}, {"alerts", measureAlertStorms}, {"rollcall", measureRollCalls}, {"far", measureFarClients},
-		{"compare", measureComparison},
+		{"call", measureCalls}, {"alerts", measureAlertStorms}, {"rollcall", measureRollCalls}, {"tap", measureTaps},
+		{"far", measureFarClients}, {"compare", measureComparison},
 	}
 }
 
