@@ -176,13 +176,17 @@ func (t *tx) appendMessage(e turn.Event, idempotencyKey string) id.Event {
 		}
 	}
 	if idempotencyKey != "" {
-		limit := users.MaxKeyedPosts
-		if t.isUserDataFull() {
-			limit = users.FewKeyedPosts
-		}
-		t.users.RecordPost(t.Turn, e.Identity, users.KeyedPost{ID: idempotencyKey, At: at}, limit)
+		t.recordKeyedPost(e.Identity, users.KeyedPost{ID: idempotencyKey, At: at})
 	}
 	return at
+}
+
+func (t *tx) recordKeyedPost(who id.Identity, post users.KeyedPost) {
+	limit := users.MaxKeyedPosts
+	if t.isUserDataFull() {
+		limit = users.FewKeyedPosts
+	}
+	t.users.RecordPost(t.Turn, who, post, limit)
 }
 
 // handleEvictedConversations cleans up direct conversations whose last in-memory message was evicted. Without an

@@ -7,12 +7,13 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 )
 
-// tapRecord is a tap that has posted a message.
+// tapRecord is a tap that was accepted.
 type tapRecord struct {
 	Tap
-	at id.Event
+	at id.Event // its message; zero if it has posted none
 }
 
 // checkTapEvent checks that a message without a session comes from a Tap with the user's secret push topic, under a
@@ -44,6 +45,7 @@ func (o *observer) checkTapAnswer(t *observedEntry, c Tap, a Answer) {
 		if !slices.ContainsFunc(o.taps, answers) {
 			o.recordViolation(acked, "%+v is accepted, and no message answers the call", c)
 		}
+		o.recordTapWithoutMessage(t, c)
 		return
 	}
 	i := slices.IndexFunc(t.out.Events, func(e turn.Event) bool { return e.ID == a.Event && e.Kind == turn.Said })
@@ -52,4 +54,13 @@ func (o *observer) checkTapAnswer(t *observedEntry, c Tap, a Answer) {
 		return
 	}
 	o.recordIdempotencyKey(t, t.out.Events[i], tapKey(c.Call))
+}
+
+// recordTapWithoutMessage records the key of a tap that has posted nothing, unless the tap was a repetition.
+func (o *observer) recordTapWithoutMessage(t *observedEntry, c Tap) {
+	key := tapKey(c.Call)
+	if !slices.ContainsFunc(o.idempotencyKeys[c.Who], func(p users.KeyedPost) bool { return p.ID == key }) {
+		o.recordIdempotencyKey(t, turn.Event{Identity: c.Who}, key)
+	}
+	o.taps = append(o.taps, tapRecord{Tap: c})
 }

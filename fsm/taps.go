@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/fsm/users"
 	"moniker/fsm/wire"
 )
 
@@ -42,13 +43,17 @@ func (c Tap) serializeFields(x *wire.Coder) Command {
 
 func (c Tap) run(t *tx) Answer {
 	e, a := t.eventOfTap(c)
-	if a.Code != OK || t.HasTapped(c.Who, c.Place, c.Call) {
+	switch {
+	case a.Code != OK, t.HasTapped(c.Who, c.Call):
+		return a
+	case t.isComingAfterCall(c): // The tap needs no message of its own, but HasTapped must know it.
+		t.recordKeyedPost(c.Who, users.KeyedPost{ID: tapKey(c.Call)})
 		return a
 	}
 	return okWithEvent(t.appendMessage(e, tapKey(c.Call)))
 }
 
-// MayTap reports whether the state accepts a tap. The tap still posts nothing if HasTapped is true.
+// MayTap reports whether the state accepts a tap. An accepted tap changes nothing if HasTapped is true.
 func (s *State) MayTap(c Tap) bool {
 	_, a := s.eventOfTap(c)
 	return a.Code == OK
@@ -110,15 +115,18 @@ func (s *State) nickOfAbsent(who id.Identity) (best lease.Ownership, found bool)
 	return best, found
 }
 
-// HasTapped reports whether a user has said that they are coming after a call. It knows the messages in memory, and the
-// user's recent taps, even if their messages were edited, deleted or evicted.
-func (s *State) HasTapped(who id.Identity, place string, call id.Event) bool {
-	if _, tapped := s.users.FindPost(who, tapKey(call)); tapped {
-		return true
-	}
-	later := s.history.After(place, call)
+// HasTapped reports whether the state has accepted a user's tap for exactly this call. It knows a tap for as long as its
+// idempotency key is kept, even if its message was edited, deleted or evicted.
+func (s *State) HasTapped(who id.Identity, call id.Event) bool {
+	_, tapped := s.users.FindPost(who, tapKey(call))
+	return tapped
+}
+
+// isComingAfterCall reports whether the user's ComingText follows the call of a tap among the messages in memory.
+func (s *State) isComingAfterCall(c Tap) bool {
+	later := s.history.After(c.Place, c.Call)
 	for i := range later {
-		if later[i].From == who && IsComing(&later[i]) {
+		if later[i].From == c.Who && IsComing(&later[i]) {
 			return true
 		}
 	}

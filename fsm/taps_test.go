@@ -69,7 +69,7 @@ func (s tapScene) logOut(u testUser) {
 // wantPosted proposes a tap through a node that has none of ivo's sessions, and returns the message that it posts.
 func (s tapScene) wantPosted(c Tap) turn.Event {
 	s.t.Helper()
-	if !s.s.MayTap(c) || s.s.HasTapped(c.Who, c.Place, c.Call) {
+	if !s.s.MayTap(c) || s.s.HasTapped(c.Who, c.Call) {
 		s.t.Fatalf("the state does not expect %+v to post", c)
 	}
 	a := s.mustApply(upgradedIncB, c)
@@ -84,12 +84,12 @@ func (s tapScene) wantPosted(c Tap) turn.Event {
 func (s tapScene) wantNotPostedAgain(c Tap) {
 	s.t.Helper()
 	for _, from := range []id.Incarnation{upgradedIncA, upgradedIncB} {
-		if !s.s.HasTapped(c.Who, c.Place, c.Call) {
-			s.t.Fatalf("the state does not know of %+v", c)
-		}
 		s.mustApply(from, c)
 		s.wantEvents()
 		s.reloadFromSnapshot()
+		if !s.s.HasTapped(c.Who, c.Call) {
+			s.t.Fatalf("the state does not know of %+v", c)
+		}
 	}
 }
 
@@ -166,7 +166,9 @@ func TestTapThatTwoNodesProposeInOneEntryPostsOnce(t *testing.T) {
 func TestOneMessageAnswersAllEarlierCallsOfItsPlace(t *testing.T) {
 	inRoomAndConversation(t, func(_ *testing.T, s tapScene, place string) {
 		older, elsewhere := s.call(place), s.call(room.Lobby)
-		s.wantPosted(s.call(place))
+		message := s.wantPosted(s.call(place))
+		s.wantNotPostedAgain(older)
+		s.ivo.mustApply(Amend{Place: place, Of: message.ID})
 		s.wantNotPostedAgain(older)
 		s.wantPosted(elsewhere)
 

@@ -31,7 +31,7 @@ const maxName = 128
 // KeyedPost maps a sender's idempotency key to the event of the posted message.
 type KeyedPost struct {
 	ID string
-	At id.Event
+	At id.Event // zero for a tap that has needed no message
 }
 
 // MaxRemovalNotices is the maximum number of notices stored for an offline user.

@@ -408,8 +408,7 @@ type (
 		NotServing string `json:"not_serving"`
 		Archive    any    `json:"archive"`
 		Disk       any    `json:"disk"`
-
-		ClosedTopic string `json:"closed_tap_topic"`
+		TapFailure any    `json:"tap_failure"`
 
 		ErasedSince   *string `json:"erased_text_since"`
 		ErasedOverdue bool    `json:"erased_text_overdue"`

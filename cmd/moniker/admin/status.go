@@ -103,8 +103,7 @@ type nodeStatusJSON struct {
 
 	BackupFailure backupFailureJSON `json:"backup_failure,omitzero"` // omitted unless the node's scheduled backups fail
 	PushFailure   pushFailureJSON   `json:"push_failure,omitzero"`   // omitted unless the node is a voter whose pushes fail or are limited
-
-	ClosedTopic string `json:"closed_tap_topic,omitempty"` // the ntfy topic that the node needs for the button in its calls; omitted unless it is closed
+	TapFailure    tapFailureJSON    `json:"tap_failure,omitzero"`    // omitted unless the node is a voter that cannot receive taps
 }
 
 type archiveJSON struct {
@@ -185,7 +184,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
-		formatBackupFailures(s)+formatPushFailures(s)+formatPusher(s)+formatClosedTopics(s)+formatOverdueErasures(s)+
+		formatBackupFailures(s)+formatPushFailures(s)+formatPusher(s)+formatTapFailures(s)+formatOverdueErasures(s)+
 		c.formatArchiveGaps(ctx, s.Nodes...)+formatArchiveStatus(s)+c.formatAcceptedDataLoss(ctx,
 		localArchiveFromStatus(s))+formatClusterWarningsAndID(s)+featureLevelLine(s, c.hasCaughtUp())+admissionLine(s))
 	if suspended {
@@ -347,7 +346,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 			Disk: diskToJSON(n.Disk), DiskStall: n.DiskStall.Milliseconds(),
 			BackupFailure: backupFailureJSON{n.BackupFailure.Cause, n.BackupFailure.RetryIn.Milliseconds()},
 			PushFailure:   pushFailureToJSON(pushFailure(n)),
-			ClosedTopic:   closedTopic(s, n),
+			TapFailure:    tapFailure(s, n),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = timestamp(fsmtime.FromTime(n.ErasedSince)), n.ErasedOverdue

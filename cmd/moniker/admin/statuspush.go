@@ -2,14 +2,10 @@ package admin
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/frontadapter"
-	"moniker/fsm"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/text/safe"
 )
@@ -75,40 +71,6 @@ func formatPusher(s cluster.Status) (lines string) {
 		lines += "No phone rings, because the leader cannot push and no voter can stand in.\n"
 	case pushstate.Limited:
 		lines += "Phones may ring late or not at all.\n"
-	}
-	return lines
-}
-
-// closedTopic returns the topic for taps that a voter cannot use, or "". It returns "" at a feature level without taps, and
-// while the voter's pushes fail or are limited, because opening the topic would then bring no button.
-func closedTopic(s cluster.Status, n cluster.NodeStatus) string {
-	if r := frontadapter.PushReport(n.Push); s.Level >= fsm.KindTap.Level() && n.Voter && !r.State.IsTrouble() {
-		return r.ClosedTopic
-	}
-	return ""
-}
-
-// formatClosedTopics names the voters whose calls have no button, with the commands that open their topic for taps.
-// Nodes with different tokens have different topics.
-func formatClosedTopics(s cluster.Status) (lines string) {
-	const form = `Calls that are pushed by %s have no button "I am coming". On the ntfy server, run:
-  ntfy access moniker %s read-only
-  ntfy access everyone %[2]s write-only
-`
-	nodes := map[string][]string{}
-	for _, n := range s.Nodes {
-		if topic := closedTopic(s, n); topic != "" {
-			nodes[topic] = append(nodes[topic], n.Name)
-		}
-	}
-	for _, topic := range slices.Sorted(maps.Keys(nodes)) {
-		lines += fmt.Sprintf(form, strings.Join(nodes[topic], ", "), cli.QuoteArg(safe.Line(topic)))
-	}
-	if len(nodes) > 1 {
-		lines += "The topics differ because the tokens do. Give all nodes the same --push-token.\n"
-	}
-	if len(nodes) > 0 {
-		lines += "The button then appears within a minute. If it does not, the node's log has the cause, such as a proxy that buffers.\n"
 	}
 	return lines
 }

@@ -114,7 +114,7 @@ func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
 		openA    = "  ntfy access moniker answers-a read-only\n  ntfy access everyone answers-a write-only\n"
 		openB    = "  ntfy access moniker answers-b read-only\n  ntfy access everyone answers-b write-only\n"
 		differ   = "The topics differ because the tokens do. Give all nodes the same --push-token.\n"
-		appears  = "The button then appears within a minute. If it does not, the node's log has the cause, such as a proxy that buffers.\n"
+		appears  = "The button then appears within a minute.\n"
 	)
 	for _, c := range []struct {
 		n1, n2, n3 string // the closed topic of each node
@@ -133,9 +133,18 @@ func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
 			f.status.Nodes[i].Push = closedTopicReport(pushstate.Working, topic)
 		}
 		expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
-		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"closed_tap_topic":"`+c.n2+`"`)
+		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"closed_topic":"`+c.n2+`"`)
 		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":false`)
 	}
+}
+
+func TestStatusNamesOtherCausesOfFailingTapsWithoutCommands(t *testing.T) {
+	f := newClusterLedByFirstNode(t)
+	const line = `n2 cannot receive taps of the button "I am coming": the stream is silent.`
+	want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+line+"\narchive ", 1)
+	f.status.Nodes[1].Push = cluster.PushReport{State: string(pushstate.Working), TapFailure: "the stream is silent"}
+	expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
+	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"tap_failure":{"cause":"the stream is silent"}`)
 }
 
 func TestStatusShowsClosedTopicOnlyIfOpeningItBringsButton(t *testing.T) {
@@ -167,6 +176,7 @@ func TestPushReportCannotControlTheTerminal(t *testing.T) {
 	f := newClusterLedByFirstNode(t)
 	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "a\x1b[2Jb")
 	f.status.Nodes[1].Push = closedTopicReport(pushstate.Working, "a\x1b[2Jb")
+	f.status.Nodes[2].Push = cluster.PushReport{TapFailure: "a\x1b[2Jb"}
 	if got := f.run(0, "status").out; strings.Contains(got, "\x1b") {
 		t.Errorf("%q", got)
 	}

@@ -15,7 +15,8 @@
 // The leader sends while it has a majority, and a voter stands in while the leader cannot push (package pushstate). No
 // node stores anything, or knows what another has pushed. A node that takes over pushes the unread calls of the last 15
 // minutes, and the other messages of that time that are in memory, unless it has pushed them itself. A failover or a
-// stand-in may therefore repeat a push. It leaves out a call that its user has tapped (see fsm.State.HasTapped).
+// stand-in may therefore repeat a push. No node pushes a call that its user has tapped, or an older call of that
+// mailbox and place.
 //
 // The push of a call has a button, which package tap supplies and listens for. That package shares the client for ntfy,
 // but its requests affect neither the limiter nor what the node knows about its pushes.

@@ -88,24 +88,6 @@ func (all mailboxes) of(key mailboxKey) *mailbox {
 	return all[key]
 }
 
-// removeTapped removes the calls that a tap of their user follows. It is for a node that takes over, which cannot know
-// what was pushed. A node that is already pushing must not use it, because the tap can be for an earlier call.
-func (all mailboxes) removeTapped(view func(func(*fsm.State))) {
-	for _, b := range all {
-		if !b.isForCalls() {
-			continue
-		}
-		view(func(st *fsm.State) {
-			for place, calls := range b.waiting {
-				for len(calls) > 0 && st.HasTapped(b.who, place, calls[0].id) {
-					calls = calls[1:]
-				}
-				b.waiting[place] = calls
-			}
-		})
-	}
-}
-
 // add inserts a message unless it is known. A full place keeps its oldest messages, which are due first, and its newest,
 // which stay unread longest. It drops one from the middle, and prefers one by the author who is filling the place.
 func (b *mailbox) add(place string, e entry) {
@@ -126,9 +108,12 @@ func (b *mailbox) add(place string, e entry) {
 	b.waiting[place] = all
 }
 
-// prune removes the messages that were read or have expired, and returns how many have expired.
+// prune removes the messages that were read, tapped or have expired, and returns how many have expired.
 func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 	for place, all := range b.waiting {
+		if b.isForCalls() {
+			all = afterLastTap(st, b.who, all)
+		}
 		read := readPosition(st, b.who, place)
 		for len(all) > 0 && !all[0].id.After(read) {
 			all = all[1:]
@@ -143,6 +128,17 @@ func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 		}
 	}
 	return expired
+}
+
+// afterLastTap returns the calls of a place that are newer than all that a user has tapped. A tap shows that some node
+// has pushed its call, together with the older ones. It shows nothing about a newer call.
+func afterLastTap(st *fsm.State, who id.Identity, calls []entry) []entry {
+	for i, call := range slices.Backward(calls) {
+		if st.HasTapped(who, call.id) {
+			return calls[i+1:]
+		}
+	}
+	return calls
 }
 
 // isDue reports whether a message is due and the user may get another push.

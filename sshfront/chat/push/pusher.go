@@ -34,9 +34,7 @@ const (
 	Relieved // the node leads and keeps trying, while another node stands in
 )
 
-func (r Role) isChosen() bool { return r == Leader || r == StandIn }
-
-func (r Role) sends() bool { return r.isChosen() || r == Relieved }
+func (r Role) sends() bool { return r == Leader || r == StandIn || r == Relieved }
 
 // Config holds what a Pusher needs from its node.
 type Config struct {
@@ -85,7 +83,7 @@ func (p *Pusher) Counts() (sent, failed, dropped int64) {
 // Report returns whether this node can push. It does not block.
 func (p *Pusher) Report() pushstate.Report {
 	r := p.server.monitor.report()
-	r.ClosedTopic = p.taps.ClosedTopic()
+	r.TapFailure, r.ClosedTopic = p.taps.Failure()
 	return r
 }
 
@@ -153,11 +151,8 @@ func (p *Pusher) poll(w *work) {
 	if role == StandIn && w.role != StandIn {
 		p.config.Logger.Info("this node rings the phones, because the leader cannot")
 	}
-	p.scanCalls(w)
-	if role.sends() && !w.role.isChosen() { // Another node may have pushed these calls.
-		w.mailboxes.removeTapped(p.config.Cluster.View)
-	}
 	w.role = role
+	p.scanCalls(w)
 	if p.server.monitor.isCallRecent() {
 		p.config.RefreshRole()
 	}

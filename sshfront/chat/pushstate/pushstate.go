@@ -30,9 +30,9 @@ type Report struct {
 	State State
 	Cause string // tells operators why the state is Limited or Failing
 
-	// ClosedTopic is the topic for taps if the node has failed to subscribe or post there, so that its calls have no
-	// button. It does not affect State. Only operators may see it.
-	ClosedTopic string
+	// These fields do not affect State, because calls ring without a button too. Only operators may see them.
+	TapFailure  string // why the node may miss taps, or offers no button
+	ClosedTopic string // the topic for taps, if access rules are the cause of TapFailure
 }
 
 // Choose returns the node that pushes and its state, given the reports of the voters that are in the majority. That

@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,21 +15,30 @@ type statusError int
 
 func (e statusError) Error() string { return fmt.Sprintf("the answer is HTTP %d", int(e)) }
 
+// statusOf returns the HTTP status in an error, or zero.
+func statusOf(err error) int {
+	status, _ := errors.AsType[statusError](err)
+	return int(status)
+}
+
 // isRefusal reports whether the server has refused the topic, rather than being down or busy.
 func isRefusal(err error) bool {
-	status, answered := errors.AsType[statusError](err)
-	return answered && status < http.StatusInternalServerError && status != http.StatusTooManyRequests
+	status := statusOf(err)
+	return status != 0 && status < http.StatusInternalServerError && status != http.StatusTooManyRequests
 }
 
 // facts holds what a node has learned about the topic for taps.
 type facts struct {
-	testText, testURL string // the last test post
-	provenURL         string // the address of a test that has come back; empty after a refused test
-	isReadRefused     bool
-	failure           error // the last failure of a subscription or a test; may be nil
+	subscribeFailure error // why the last subscription did not open; nil if it did
+	isReadRefused    bool  // a subscription was refused, and none has opened since
+
+	awaitedTest, awaitedURL string // the text and address of the last test, until it comes back
+	testFailure             error  // nil once a test has come back
+	provenURL               string // the address of a test that has come back; empty after a refused test
 }
 
-// buttonURL returns the address to which a button posts, or "" if the node offers no button.
+// buttonURL returns the address to which a button posts, or "" if the node offers no button. Only a refusal takes the
+// button away, because ntfy keeps a tap while the node cannot subscribe, and other nodes may hear it.
 func (f facts) buttonURL() string {
 	if f.isReadRefused {
 		return ""
@@ -36,10 +46,10 @@ func (f facts) buttonURL() string {
 	return f.provenURL
 }
 
-// isClosed reports whether the node offers no button because of a failure, rather than for lack of a first test.
-func (f facts) isClosed() bool { return f.failure != nil && f.buttonURL() == "" }
+func (f facts) failure() error { return cmp.Or(f.subscribeFailure, f.testFailure) }
 
-// access keeps the facts, and logs when the button goes or returns. Its methods are safe for concurrent use.
+// access keeps the facts, and logs when taps begin to fail, fail with another status, or work again. Its methods are safe
+// for concurrent use.
 type access struct {
 	logger hclog.Logger
 
@@ -55,50 +65,59 @@ func (a *access) facts() facts {
 
 func (a *access) update(change func(*facts)) {
 	a.mu.Lock()
-	before := a.known
+	before := a.known.failure()
 	change(&a.known)
-	after := a.known
+	after := a.known.failure()
 	a.mu.Unlock()
 	switch {
-	case after.isClosed() && (!before.isClosed() || isRefusal(after.failure) != isRefusal(before.failure)):
-		a.logger.Warn("calls have no button, because this node cannot use the topic for taps", "error", after.failure)
-	case before.isClosed() && !after.isClosed():
-		a.logger.Info("this node can use the topic for taps")
+	case after != nil && (before == nil || statusOf(after) != statusOf(before)):
+		a.logger.Warn("this node cannot receive taps", "error", after)
+	case after == nil && before != nil:
+		a.logger.Info("this node can receive taps again")
 	}
 }
 
-func (a *access) recordOpenStream() {
-	a.update(func(f *facts) { f.isReadRefused = false })
+func (a *access) recordOpenSubscription() {
+	a.update(func(f *facts) {
+		f.subscribeFailure = nil
+		f.isReadRefused = false
+	})
 }
 
-func (a *access) recordEndedStream(err error) {
+func (a *access) recordFailedSubscription(err error) {
 	a.update(func(f *facts) {
-		f.failure = fmt.Errorf("subscribing: %w", err)
+		f.subscribeFailure = fmt.Errorf("subscribing: %w", err)
 		f.isReadRefused = f.isReadRefused || isRefusal(err)
 	})
 }
 
-// expectTest must be called before a test is posted, because the stream can be faster than the answer to the post.
-func (a *access) expectTest(text, url string) {
+// awaitTest must be called before a test is posted, because the stream can be faster than the answer to the post.
+func (a *access) awaitTest(text, url string) {
 	a.update(func(f *facts) {
-		f.testText = text
-		f.testURL = url
+		f.awaitedTest = text
+		f.awaitedURL = url
 	})
 }
 
 // recordMessage takes a message of the stream, which may be the test.
 func (a *access) recordMessage(text string) {
 	a.update(func(f *facts) {
-		if text == f.testText {
-			f.provenURL = f.testURL
+		if text != "" && text == f.awaitedTest {
+			f.provenURL = f.awaitedURL
+			f.awaitedTest = ""
+			f.testFailure = nil
 		}
 	})
 }
 
-func (a *access) recordFailedTest(err error) {
+// recordEndOfTest counts the last test as failed for the given cause, unless it has come back.
+func (a *access) recordEndOfTest(cause error) {
 	a.update(func(f *facts) {
-		f.failure = fmt.Errorf("posting a test without a login: %w", err)
-		if isRefusal(err) {
+		if f.awaitedTest == "" {
+			return
+		}
+		f.testFailure = fmt.Errorf("posting a test without a login: %w", cause)
+		if isRefusal(cause) {
 			f.provenURL = ""
 		}
 	})

@@ -130,16 +130,17 @@ func TestPushTextShowsOnlyCallsInOpenRooms(t *testing.T) {
 	}, func(_ *standIn, c *sshfront.Config) { c.PushText = true })
 }
 
-func TestNodeThatTakesOverPushesOnlyCallsThatNoTapFollows(t *testing.T) {
+func TestNodeThatTakesOverPushesOnlyCallsThatAreNewerThanTappedOnes(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.setLeader("n2")
-		f.call("#spare", "not tapped")
 		f.call("#ops", "older")
-		f.ntfy.post(mint("alice", f.call("#ops", "tapped")))
+		ops, spare := f.call("#ops", "tapped"), f.call("#spare", "tapped")
+		newer := f.call("#spare", "waits for the phone's interval")
+		f.ntfy.post(mint("alice", ops, spare))
 		f.WaitIdle()
-		f.assertComing("alice #ops")
+		f.assertComing("alice #ops", "alice #spare")
 		f.setLeader("n1")
-		f.AssertEqual("push", f.nextPush().Message, "bob calls everybody in #spare.")
+		f.AssertEqual("ticket", f.nextPush().Actions[0].Body, mint("alice", newer))
 	})
 }
 

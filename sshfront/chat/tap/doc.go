@@ -9,7 +9,8 @@
 //     subscriptions may repeat it.
 //
 // A button that does nothing is worse than none, because an iPhone shows no failure. A node therefore offers it only
-// after a test post without a login has come back, and until ntfy refuses the topic.
+// after a test post without a login has come back, and until ntfy refuses the topic. It reports every failure to the
+// operators.
 //
 // Any client that knows the topic's name can post to it. A node reads the stream at a bounded rate into a bounded queue,
 // and pauses between its searches for users. A flood therefore delays taps, but neither pushes nor the chat.
@@ -17,6 +18,6 @@
 //	ticket.go    the ticket and the topic's name
 //	listener.go  the subscription and the test posts
 //	stream.go    reads ntfy's stream
-//	access.go    whether the node offers the button
+//	access.go    whether the node offers the button, and what has failed
 //	redeem.go    turns tickets into commands: steps 3 and 4
 package tap

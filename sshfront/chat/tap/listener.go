@@ -32,7 +32,7 @@ const (
 
 var (
 	errSilent   = errors.New("the stream is silent. A proxy must not buffer it")
-	errTestLost = errors.New("the test has not come back. A proxy must not buffer the stream")
+	errTestLost = errors.New("it has not come back. A proxy must not buffer the stream")
 )
 
 // Server makes requests to the ntfy server.
@@ -94,13 +94,17 @@ func (l *Listener) Button(label, pushTopic string, calls []id.Event) (_ Button, 
 	return Button{Action: "http", Label: label, URL: url, Body: newTicket(pushTopic, calls).String(), Clear: true}, true
 }
 
-// ClosedTopic returns the topic for taps if the node offers no button because a subscription or a test has failed, and
-// otherwise "". It does not block.
-func (l *Listener) ClosedTopic() string {
-	if l.access.facts().isClosed() {
-		return l.config.Topic
+// Failure returns why the node may miss taps or offers no button, or "" if nothing has failed. If access rules are the
+// cause, it also returns the topic that an operator must open. It does not block.
+func (l *Listener) Failure() (cause, closedTopic string) {
+	switch err := l.access.facts().failure(); {
+	case err == nil:
+		return "", ""
+	case statusOf(err) == http.StatusForbidden:
+		return err.Error(), l.config.Topic
+	default:
+		return err.Error(), ""
 	}
-	return ""
 }
 
 // Run keeps a subscription, and proposes its taps, until ctx ends.
@@ -114,11 +118,10 @@ func (l *Listener) Run(ctx context.Context) {
 			sleep(ctx, time.Second)
 			continue
 		}
-		err := l.listen(ctx)
-		if ctx.Err() != nil {
-			return
+		opened, err := l.listen(ctx)
+		if !opened && ctx.Err() == nil {
+			l.access.recordFailedSubscription(err)
 		}
-		l.access.recordEndedStream(err)
 		sleep(ctx, pauseAfter(err))
 	}
 }
@@ -126,35 +129,33 @@ func (l *Listener) Run(ctx context.Context) {
 // pauseAfter returns the time from the end of a subscription to the next one. It is long only after ntfy's own refusals,
 // because a proxy answers with various statuses while ntfy restarts.
 func pauseAfter(err error) time.Duration {
-	switch status, _ := errors.AsType[statusError](err); status {
+	switch statusOf(err) {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
 		return failurePause
 	}
 	return reconnectPause
 }
 
-// listen reads one subscription, and returns why it has ended.
-func (l *Listener) listen(ctx context.Context) error {
+// listen reads one subscription, and returns whether ntfy has opened it and why it has ended.
+func (l *Listener) listen(ctx context.Context) (opened bool, err error) {
 	var testing sync.WaitGroup
 	defer testing.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(answerTimeout, func() { cancel(errSilent) })
 	defer silence.Stop()
-	onOpen := sync.OnceFunc(func() {
-		l.access.recordOpenStream()
-		testing.Go(func() { l.keepTesting(ctx) })
-	})
-	err := l.subscribe(ctx, func(e event) {
+	err = l.subscribe(ctx, func(e event) {
 		silence.Reset(silenceTimeout)
-		switch e.Kind {
-		case "open":
-			onOpen()
-		case "message":
+		switch {
+		case e.Kind == "open" && !opened:
+			opened = true
+			l.access.recordOpenSubscription()
+			testing.Go(func() { l.keepTesting(ctx) })
+		case e.Kind == "message":
 			l.receive(ctx, e.Message)
 		}
 	})
-	return cmp.Or(context.Cause(ctx), err) // the errors of HTTP/2 lack the cause
+	return opened, cmp.Or(context.Cause(ctx), err) // the errors of HTTP/2 lack the cause
 }
 
 func (l *Listener) subscribe(ctx context.Context, handle func(event)) error {
@@ -179,34 +180,27 @@ func (l *Listener) receive(ctx context.Context, text string) {
 	}
 }
 
-// keepTesting posts a test whenever one is due, until ctx ends.
+// keepTesting posts a test whenever one is due, and gives it time to come back, until ctx ends.
 func (l *Listener) keepTesting(ctx context.Context) {
 	for sleep(ctx, time.Until(l.nextTest)) {
-		if err := l.test(ctx); err != nil && ctx.Err() == nil {
-			l.access.recordFailedTest(err)
+		err := l.postTest(ctx)
+		if err != nil {
+			l.nextTest = time.Now().Add(failurePause)
+		} else {
+			l.nextTest = time.Now().Add(testInterval)
+			sleep(ctx, answerTimeout)
+		}
+		if ctx.Err() == nil {
+			l.access.recordEndOfTest(cmp.Or(err, errTestLost))
 		}
 	}
-}
-
-// test posts a test, gives it time to come back, and schedules the next one.
-func (l *Listener) test(ctx context.Context) error {
-	if err := l.postTest(ctx); err != nil {
-		l.nextTest = time.Now().Add(failurePause)
-		return err
-	}
-	l.nextTest = time.Now().Add(testInterval)
-	sleep(ctx, answerTimeout)
-	if l.access.facts().buttonURL() == "" {
-		return errTestLost
-	}
-	return nil
 }
 
 // postTest posts as a phone would. "up=1" keeps a post from the upstream server, whose quota the iPhones need. A server
 // that limits the rate by subscriber, such as ntfy.sh, refuses that with 507.
 func (l *Listener) postTest(ctx context.Context) error {
 	err := l.postTestTo(ctx, l.topicURL()+"?up=1")
-	if err == statusError(http.StatusInsufficientStorage) {
+	if statusOf(err) == http.StatusInsufficientStorage {
 		return l.postTestTo(ctx, l.topicURL()+"?firebase=no")
 	}
 	return err
@@ -216,7 +210,7 @@ func (l *Listener) postTestTo(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	text := "test " + rand.Text()
-	l.access.expectTest(text, url)
+	l.access.awaitTest(text, url)
 	response, err := send(ctx, l.config.Server.DoAnonymously, http.MethodPost, url, text)
 	if err != nil {
 		return err

@@ -28,16 +28,24 @@ func (f *fixture) assertRequestsWithin(d time.Duration, want ...string) {
 	f.AssertEqual("requests", strings.Join(f.ntfy.takeRequests(), "\n"), strings.Join(want, "\n"))
 }
 
-// assertTopicIsOpen also checks that the topic does not affect the state of the pushes.
-func (f *fixture) assertTopicIsOpen(want bool) {
+// assertFailure checks the cause in the node's report, and that taps do not affect the state of its pushes.
+func (f *fixture) assertFailure(cause string) {
 	f.Helper()
-	report := pushstate.Report{State: pushstate.Working}
-	if !want {
-		report.ClosedTopic = topic
+	want := pushstate.Report{State: pushstate.Working, TapFailure: cause}
+	if strings.HasSuffix(cause, "403") {
+		want.ClosedTopic = topic
 	}
-	f.AssertEqual("report", f.server.Srv.Host.PushReport(), report)
-	f.AssertEqual("has a button", f.hasButton(), want)
+	f.AssertEqual("report", f.server.Srv.Host.PushReport(), want)
 }
+
+func silentStream(context.Context) io.Reader { return strings.NewReader("") }
+
+const (
+	subscribeStatus = "subscribing: the answer is HTTP "
+	postStatus      = "posting a test without a login: the answer is HTTP "
+	silence         = "subscribing: the stream is silent. A proxy must not buffer it"
+	lostTest        = "posting a test without a login: it has not come back. A proxy must not buffer the stream"
+)
 
 func TestTopicIsNamedAfterTokenOrElseCluster(t *testing.T) {
 	if withToken, without := tap.TopicName(token, "cluster"), tap.TopicName("", token); withToken != topic || without != topic {
@@ -57,51 +65,58 @@ func TestNodeKeepsOneSubscriptionAndPostsOneTestAnHour(t *testing.T) {
 func TestButtonAppearsOnlyWhenTestHasComeBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		rules   rules
-		logged  string
+		failure string
 		mendsIn time.Duration
 	}{
-		"reading denied": {rules{readStatus: http.StatusForbidden}, "subscribing: the answer is HTTP 403", time.Minute},
-		"too many":       {rules{readStatus: http.StatusTooManyRequests}, "subscribing: the answer is HTTP 429", time.Minute},
-		"writing denied": {rules{writeStatus: http.StatusForbidden}, "without a login: the answer is HTTP 403", time.Minute},
-		"buffered":       {rules{stream: func(context.Context) io.Reader { return strings.NewReader("") }}, "the stream is silent", 15 * time.Second},
-		"test lost":      {rules{holdsBack: true}, "the test has not come back", time.Hour},
+		"reading denied": {rules{readStatus: http.StatusForbidden}, subscribeStatus + "403", time.Minute},
+		"too many":       {rules{readStatus: http.StatusTooManyRequests}, subscribeStatus + "429", time.Minute},
+		"writing denied": {rules{writeStatus: http.StatusForbidden}, postStatus + "403", time.Minute},
+		"buffered":       {rules{stream: silentStream}, silence, 15 * time.Second},
+		"test lost":      {rules{holdsBack: true}, lostTest, time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
-				f.Wait(10 * time.Second)
-				f.assertTopicIsOpen(false)
-				f.assertLogged(c.logged)
-				f.AssertEqual("warnings", strings.Count(f.log.String(), "calls have no button"), 1)
+				f.AssertEqual("has a button", f.hasButton(), false)
+				f.assertFailure(c.failure)
+				f.assertLogged(c.failure)
+				f.AssertEqual("warnings", strings.Count(f.log.String(), "cannot receive taps"), 1)
 				f.ntfy.set(rules{})
 				f.Wait(c.mendsIn)
-				f.assertTopicIsOpen(true)
+				f.assertFailure("")
+				f.AssertEqual("has a button afterwards", f.hasButton(), true)
 			}, startingWith(c.rules))
 		})
 	}
 }
 
-func TestButtonStaysUntilNtfyRefusesTopic(t *testing.T) {
+func TestButtonStaysUntilNtfyRefusesTopicAndEveryFailureIsReported(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		for _, c := range []struct {
-			rules rules
-			wait  time.Duration
-			open  bool
+			rules     rules
+			wait      time.Duration
+			failure   string
+			hasButton bool
 		}{
-			{rules{readStatus: http.StatusBadGateway}, time.Minute, true},
-			{rules{readStatus: http.StatusTooManyRequests}, time.Minute, true},
-			{rules{readStatus: http.StatusForbidden}, time.Minute, false},
-			{rules{}, time.Minute, true},
-			{rules{readStatus: http.StatusNotFound}, time.Minute, false},
-			{rules{}, 5 * time.Second, true},
-			{rules{writeStatus: http.StatusTooManyRequests}, time.Hour, true},
-			{rules{writeStatus: http.StatusForbidden}, time.Minute, false},
-			{rules{}, time.Minute, true},
+			{rules{}, time.Second, "", true},
+			{rules{stream: silentStream}, time.Minute, silence, true},
+			{rules{readStatus: http.StatusBadGateway}, time.Minute, subscribeStatus + "502", true},
+			{rules{readStatus: http.StatusTooManyRequests}, time.Minute, subscribeStatus + "429", true},
+			{rules{readStatus: http.StatusForbidden}, time.Minute, subscribeStatus + "403", false},
+			{rules{readStatus: http.StatusBadGateway}, time.Minute, subscribeStatus + "502", false},
+			{rules{}, time.Minute, "", true},
+			{rules{readStatus: http.StatusNotFound}, time.Minute, subscribeStatus + "404", false},
+			{rules{}, 5 * time.Second, "", true},
+			{rules{holdsBack: true}, time.Hour, lostTest, true},
+			{rules{writeStatus: http.StatusTooManyRequests}, time.Hour, postStatus + "429", true},
+			{rules{writeStatus: http.StatusForbidden}, time.Minute, postStatus + "403", false},
+			{rules{}, time.Minute, "", true},
 		} {
 			f.Logf("%+v", c)
 			f.ntfy.set(c.rules)
 			f.ntfy.breakStreams()
 			f.Wait(c.wait)
-			f.assertTopicIsOpen(c.open)
+			f.assertFailure(c.failure)
+			f.AssertEqual("has a button", f.hasButton(), c.hasButton)
 		}
 	})
 }
@@ -117,7 +132,7 @@ func TestButtonAvoidsFirebaseWhereNtfyRefusesUnifiedPush(t *testing.T) {
 }
 
 func TestSingleDenialIsNoRefusal(t *testing.T) {
-	withFixture(t, func(f *fixture) { f.assertTopicIsOpen(true) }, startingWith(rules{denials: 1}))
+	withFixture(t, func(f *fixture) { f.assertFailure("") }, startingWith(rules{denials: 1}))
 }
 
 func TestRefusedNodeLeavesRateLimitToPushes(t *testing.T) {

@@ -97,7 +97,7 @@ func (r *redeemer) findSigners(ctx context.Context, batch map[ticket]bool) (sign
 	return signed
 }
 
-// findTaps returns the commands that would post a message. A ticket that is repeated or refused causes no log entry.
+// findTaps returns the commands that are valid and new. A ticket that is repeated or refused causes no log entry.
 func (r *redeemer) findTaps(ctx context.Context, signed []signedTicket) (taps []fsm.Tap) {
 	var missing chathistory.Missing
 	for _, t := range signed {
@@ -112,7 +112,7 @@ func (r *redeemer) findTaps(ctx context.Context, signed []signedTicket) (taps []
 		rows, unread := reader.SkipArchiveIfUnavailable(missing).Get(refs...)
 		missing.Add(unread)
 		for _, row := range rows {
-			if c, posts := r.tapFor(t.user, row); posts {
+			if c, isNew := r.tapFor(t.user, row); isNew {
 				taps = append(taps, c)
 			}
 		}
@@ -125,17 +125,17 @@ func (r *redeemer) findTaps(ctx context.Context, signed []signedTicket) (taps []
 	return taps
 }
 
-// tapFor returns a user's tap for a message that the user may read, and reports whether it would post. Users know their
-// own push topic, so they can sign the ID of any message.
-func (r *redeemer) tapFor(user profile.Row, row archival.Row) (c fsm.Tap, posts bool) {
+// tapFor returns a user's tap for a message that the user may read, and reports whether it is valid and new. Users know
+// their own push topic, so they can sign the ID of any message.
+func (r *redeemer) tapFor(user profile.Row, row archival.Row) (c fsm.Tap, isNew bool) {
 	c = fsm.Tap{Who: user.ID, Topic: user.PushTopic, Place: row.Place, Call: row.ID}
 	var rule mention.Rule
 	r.cluster.View(func(st *fsm.State) {
 		isRecentCall := row.Call && id.Duration(st.Clock()-row.Wall) <= ticketLife
-		posts = isRecentCall && st.MayTap(c) && !st.HasTapped(c.Who, c.Place, c.Call)
+		isNew = isRecentCall && st.MayTap(c) && !st.HasTapped(c.Who, c.Call)
 		rule = mention.NewRuleForOwner(r.cluster.View, st, user.ID)
 	})
-	return c, posts && rule.Classify(row.Place, &row.Message) == mention.ForUser
+	return c, isNew && rule.Classify(row.Place, &row.Message) == mention.ForUser
 }
 
 // propose returns when each tap has an answer, or ctx ends. A refusal is an answer too.

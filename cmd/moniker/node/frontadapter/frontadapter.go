@@ -27,7 +27,7 @@ func Health(n *cluster.Node) host.Health {
 
 // PushReport returns a report that the cluster has carried.
 func PushReport(r cluster.PushReport) pushstate.Report {
-	return pushstate.Report{State: pushstate.State(r.State), Cause: r.Cause, ClosedTopic: r.ClosedTopic}
+	return pushstate.Report{State: pushstate.State(r.State), Cause: r.Cause, TapFailure: r.TapFailure, ClosedTopic: r.ClosedTopic}
 }
 
 // PushReports returns a node as a host.PushReports.
@@ -38,7 +38,7 @@ type pushReportsAdapter struct{ node *cluster.Node }
 func (p pushReportsAdapter) Offer(own func() pushstate.Report) {
 	p.node.ReportPush(func() cluster.PushReport {
 		r := own()
-		return cluster.PushReport{State: string(r.State), Cause: r.Cause, ClosedTopic: r.ClosedTopic}
+		return cluster.PushReport{State: string(r.State), Cause: r.Cause, TapFailure: r.TapFailure, ClosedTopic: r.ClosedTopic}
 	})
 }
 
