@@ -88,7 +88,7 @@ func (o *oracle) mayWait(node string, m *mention, t time.Time) bool {
 		return true
 	}
 	own := filter(sent, func(r request) bool {
-		mayConcernTopic := r.outcome == rejectsToken || r.outcome == forbids // its pause may outlast pushes to other topics
+		mayConcernTopic := r.outcome.isDenial() // its pause may outlast pushes to other topics
 		return (r.counts() || mayConcernTopic) && r.mailbox() == m.mailbox() && o.owners[r.topic] == m.to
 	})
 	if m.mailbox() == botCalls {

@@ -105,7 +105,7 @@ func (ns *nodes) startFront(n *sim.Node) {
 		PushOff:       ns.withoutURL[n] == pushOff,
 	}
 	if ns.withoutURL[n] == "" {
-		config.PushURL, config.PushToken = "http://ntfy.invalid", tokenOf(n.Name)
+		config.PushURL, config.PushToken = serverURL, token
 	}
 	if ns.plant != nil {
 		ns.plant(&config, ns.cluster, n)

@@ -35,6 +35,12 @@ var failures = []behaviour{refuses, hangs, fails, losesAnswer, rejectsToken, for
 // isFailure reports whether b keeps a node from pushing. A 429 only limits it.
 func (b behaviour) isFailure() bool { return b != accepts && b != limits }
 
+// isDenial reports whether ntfy answers, and denies access.
+func (b behaviour) isDenial() bool { return b == rejectsToken || b == forbids }
+
+// delivers reports whether ntfy publishes a message.
+func (b behaviour) delivers() bool { return b == accepts || b == losesAnswer }
+
 // ofCheck returns the answer to GET /v1/account, which needs neither write access nor quota.
 func (b behaviour) ofCheck() behaviour {
 	if b == forbids || b == limits {
@@ -64,7 +70,7 @@ var (
 	botCallLine = regexp.MustCompile(`^(?:(#\w+) ` + botNick + `: .*|` + botNick + ` calls everybody in (#\w+)\.)$`)
 )
 
-func (r request) isDelivered() bool { return r.outcome == accepts || r.outcome == losesAnswer }
+func (r request) isDelivered() bool { return r.outcome.delivers() }
 
 // counts reports whether r uses up its mailbox's request of that minute. A call does so only if it may have arrived.
 func (r request) counts() bool { return !r.isCall || r.isDelivered() || r.outcome == hangs }
@@ -88,12 +94,21 @@ func (r request) String() string {
 
 // ntfy stands in for the server, and records all requests. The zero value accepts them.
 type ntfy struct {
+	topic topic
+
 	mu         sync.Mutex
 	behaviours map[string]behaviour // by node
 	requests   []request
 }
 
+// behave changes the answers to a node. A fault of the network or of the server also ends the node's subscription.
 func (n *ntfy) behave(node string, b behaviour) {
+	switch b {
+	case hangs:
+		n.topic.silence(node)
+	case refuses, fails, losesAnswer, rejectsToken:
+		n.topic.reset(node)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.behaviours == nil {
@@ -128,7 +143,18 @@ func (n *ntfy) pushes() []request {
 	return filter(n.received(), func(r request) bool { return !r.isCheck })
 }
 
-func tokenOf(node string) string { return "tk_" + node }
+const (
+	serverURL = "http://ntfy.invalid"
+	token     = "tk_moniker"
+)
+
+func hasToken(req *http.Request) bool { return req.Header.Get("Authorization") == "Bearer "+token }
+
+func isPush(req *http.Request) bool { return req.Method == http.MethodPost && req.URL.Path == "/" }
+
+func isCheck(req *http.Request) bool {
+	return req.Method == http.MethodGet && req.URL.Path == "/v1/account"
+}
 
 // link connects one process to ntfy. It also works while the node is isolated from its peers.
 type link struct {
@@ -138,20 +164,28 @@ type link struct {
 }
 
 func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
+	if !isPush(req) && !isCheck(req) {
+		return l.serveTopic(req)
+	}
 	r, err := parseRequest(req)
 	if err != nil {
 		return nil, err
 	}
 	r.at, r.from, r.process = time.Now(), l.sender(), l.process
 	r.outcome = l.server.behaviourTo(r.from.node)
-	if req.Header.Get("Authorization") != "Bearer "+tokenOf(r.from.node) {
+	if !hasToken(req) {
 		r.outcome = rejectsToken
 	}
 	if r.isCheck {
 		r.outcome = r.outcome.ofCheck()
 	}
 	defer l.server.record(r)
-	switch r.outcome {
+	return r.outcome.answer(req)
+}
+
+// answer returns the response or the error that a node gets.
+func (b behaviour) answer(req *http.Request) (*http.Response, error) {
+	switch b {
 	case refuses:
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	case losesAnswer:
@@ -160,14 +194,11 @@ func (l link) RoundTrip(req *http.Request) (*http.Response, error) {
 		<-req.Context().Done()
 		return nil, req.Context().Err()
 	}
-	return response(r.outcome), nil
+	return response(b), nil
 }
 
 func parseRequest(req *http.Request) (request, error) {
-	if req.Body == nil {
-		if req.Method != http.MethodGet || req.URL.Path != "/v1/account" {
-			return request{}, fmt.Errorf("unexpected request: %s %s", req.Method, req.URL)
-		}
+	if isCheck(req) {
 		return request{isCheck: true}, req.Context().Err()
 	}
 	defer req.Body.Close()

@@ -109,11 +109,11 @@ func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { ret
 // sendFunc sends a push to ntfy.
 type sendFunc func(body []byte) (*http.Response, error)
 
-// interceptPushes hands each push to f. Checks pass unchanged.
+// interceptPushes hands each push to f. Other requests pass unchanged.
 func interceptPushes(c *host.Config, f func(body []byte, send sendFunc) (*http.Response, error)) {
 	next := c.PushTransport
 	c.PushTransport = roundTripper(func(req *http.Request) (*http.Response, error) {
-		if req.Body == nil {
+		if !isPush(req) {
 			return next.RoundTrip(req)
 		}
 		defer req.Body.Close()
