@@ -1,11 +1,16 @@
-// Package push tests that a call rings or says that it did not, that each unread mention is pushed in time, and that
-// nothing else is pushed. Each seed runs three nodes with real Raft and the real front end in virtual time, and a
-// stand-in for ntfy. The oracle shares no code with the product. It compares the requests and the callers' screens with
-// a record of the faults, and of which line a push may have at which time (model_test.go).
+// Package push tests that a call rings or says that it did not, that a tap answers it, that each unread mention is pushed
+// in time, and that nothing else is pushed. Each seed runs three nodes with real Raft and the real front end in virtual
+// time, and a stand-in for ntfy. The oracle shares no code with the product. It compares the requests, the messages and
+// the callers' screens with a record of the faults, and of what a user may get and answer at which time (model_test.go).
 //
 // In push_test.go, users chat, read, edit, leave and lose their keys. In storm_test.go, a bot sends bursts of calls,
 // some larger than a room's memory, and people call from a terminal on each node. Meanwhile leaders fail and the
 // majority is lost. Nodes run without a push URL, or ntfy refuses, ignores or limits some or all of them.
+//
+// In phones_test.go, members tap the buttons that they have got: at once, late, repeatedly, and after they have lost
+// their address or a right. Strangers post junk and altered tickets, and members make tickets for messages that do not
+// call them. Meanwhile subscriptions also break or go silent, a node with a stale state is the only one that listens, and
+// changes overtake taps that their nodes have already checked.
 //
 // # Law 1: a call rings
 //
@@ -37,14 +42,40 @@
 // A stand-in learns of a 403 or a 429 only by pushing. If it has itself rung the phone within the last minute, the 15 s
 // therefore begin when that interval ends. A 403 for a single topic among accepted pushes is no failed push.
 //
+// # Law 3: a tap answers its call, once, and does nothing else
+//
+// Each "is coming" needs its own call in its place, and a ticket for that call under its author's topic (taps_test.go).
+// When the message is posted, the call is at most 12 hours old, and that topic is current and not exposed. The author may
+// log in, is in the room, is not muted, and does not ignore the caller.
+//
+// A valid ticket leads to such a message within 2 s, if a node of the majority has a subscription that works. After a
+// fault it has 15 s from the time at which that holds again. A node that reaches ntfy has a subscription within 100 s,
+// once its failed requests no longer count against it. The law has these exceptions:
+//
+//   - A ticket is given up 15 minutes after it was posted to ntfy.
+//   - A ticket adds no message if a tap of its user already follows the call. It may add its one message when that tap has
+//     left the memory.
+//   - A ticket that was refused may be posted later, when its user has the right again, because each new subscription
+//     repeats the last 15 minutes.
+//   - A tap that its node has already checked is posted even if its user begins to ignore the caller meanwhile.
+//   - A member may answer a call that was made before they joined the room.
+//
+// A ticket has only IDs and a MAC, so it names no user and no room. It lists only calls that its push shows and that its
+// user may answer, so a member outside a private room learns nothing (tickets_test.go). A node adds the button exactly
+// while its test has come back and ntfy has not refused the topic since. It tests the topic at most once an hour.
+//
+// A node that takes over does not push a call if it had applied a tap that follows it, and that tap is still in memory.
+// Law 1 excuses only such a node. A leader that was already pushing must push the call.
+//
 // # The runs
 //
 // A leader may be lost only when a node is stopped, isolated or brought back, so ntfy causes no election. Each of the
-// seeds 0 to 20 also fails if it judges too little. The bugs of planted_test.go show that the checks can fail.
-// Without MONIKER_LONG=1 only seed 0 runs, which is brief.
+// seeds 0 to 20 also fails if it judges too little. The bugs of planted_test.go and plantedtaps_test.go show that the
+// checks can fail. Without MONIKER_LONG=1 only seed 0 runs, which is brief.
 //
 // Users act only while there is a leader, so the outcome of every command is known. They also wait until an isolated
 // leader has stepped down, because it cannot know what they do at its successor. Clocks are not skewed.
+// All nodes are down during the 12 hours that a ticket needs to expire.
 //
 // A seed fixes the faults, but not the scheduling. So a failing seed may need several runs:
 //

@@ -29,6 +29,7 @@ type user struct {
 	exposed        string // the topic that the user had when a key was last removed
 	banned, listed bool
 	in, silenced   map[string]bool // by room
+	muted          map[string]bool // by room, or "" for everywhere
 	ignores        map[*user]bool
 	readTo         map[string]id.Event  // by place
 	joined         map[string]time.Time // by room
@@ -60,6 +61,13 @@ type mention struct {
 	posted      time.Time
 	evicted     timeline[bool]
 	allowed     timeline[entry]
+	rights      timeline[right]
+}
+
+// right is the topic under which a ticket answers a call, or else the reason why no ticket does.
+type right struct {
+	topic    string
+	obstacle count
 }
 
 // entry is a line that may be pushed to a topic. The zero value allows nothing.
@@ -95,12 +103,39 @@ func (m *mention) String() string {
 
 // model records the users' state and mentions, according to the answers to their commands.
 type model struct {
-	allowlist bool
-	mentions  []*mention
-	owners    map[string]*user // by topic, including former topics
+	allowlist  bool
+	showsCalls bool // the nodes have --push-text
+	mentions   []*mention
+	owners     map[string]*user // by topic, including former topics
 }
 
 func (mo *model) admits(u *user) bool { return !u.banned && (u.listed || !mo.allowlist) }
+
+// update records what may now be pushed about m, and whether it may be answered.
+func (mo *model) update(m *mention) {
+	m.allowed.set(mo.entryOf(m))
+	m.rights.set(mo.rightTo(m))
+}
+
+// rightTo returns whether the recipient of m may now answer it with a tap.
+func (mo *model) rightTo(m *mention) right {
+	u := m.to
+	switch {
+	case !m.isCall:
+		return right{obstacle: notCalled}
+	case !mo.admits(u):
+		return right{obstacle: lockedOut}
+	case u.topic == "", u.topic == u.exposed:
+		return right{obstacle: voidAddress}
+	case !m.isDirect() && !u.in[m.place]:
+		return right{obstacle: outsideRoom}
+	case u.ignores[m.from]:
+		return right{obstacle: ignoredCaller}
+	case u.muted[""], u.muted[m.place]:
+		return right{obstacle: muted}
+	}
+	return right{topic: u.topic}
+}
 
 // entryOf returns what a push may say about m now.
 func (mo *model) entryOf(m *mention) entry {
@@ -115,7 +150,7 @@ func (mo *model) entryOf(m *mention) entry {
 		return entry{u.topic, "A message waits for you."}
 	case u.push == "text" && m.isDirect():
 		return entry{u.topic, "[" + m.from.nick + "] " + m.text}
-	case u.push == "text":
+	case u.push == "text", mo.showsCalls && m.isCall && !m.isDirect() && m.place != privateRoom:
 		return entry{u.topic, m.place + " " + m.from.nick + ": " + m.text}
 	case m.isDirect() && m.isCall:
 		return entry{u.topic, m.from.nick + " calls you."}

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"moniker/cmd/moniker/node/frontadapter"
+	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
 	"moniker/test/sim"
@@ -61,6 +64,12 @@ func (s situation) of(node string) voter {
 	return voter{}
 }
 
+// replica is what a node knows.
+type replica struct {
+	serves  bool
+	applied id.Index
+}
+
 // front is the front end of a running node.
 type front struct {
 	process  int
@@ -79,7 +88,10 @@ type nodes struct {
 	isolated   []*sim.Node
 	leaders    timeline[leader] // the result of serving
 	situations timeline[situation]
-	upheavals  []time.Time // when nodes were stopped, isolated or brought back
+	upheavals  []time.Time                   // when nodes were stopped, isolated or brought back
+	replicas   map[string]*timeline[replica] // by node
+
+	stalledUntil atomic.Pointer[time.Time]
 }
 
 func startNodes(r *run) *nodes {
@@ -88,7 +100,9 @@ func startNodes(r *run) *nodes {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = raftTimeout, raftTimeout, raftTimeout
 		c.CommitTimeout = raftTimeout
 	})
+	ns.replicas = map[string]*timeline[replica]{}
 	for _, n := range ns.cluster.Nodes {
+		ns.replicas[n.Name] = &timeline[replica]{}
 		ns.startFront(n)
 	}
 	return ns
@@ -103,6 +117,7 @@ func (ns *nodes) startFront(n *sim.Node) {
 		PushReports:   frontadapter.PushReports(process),
 		PushTransport: link{ns.server, ns.processes, func() leader { return inCurrentTerm(n) }},
 		PushOff:       ns.withoutURL[n] == pushOff,
+		PushText:      ns.pushText,
 	}
 	if ns.withoutURL[n] == "" {
 		config.PushURL, config.PushToken = serverURL, token
@@ -110,6 +125,7 @@ func (ns *nodes) startFront(n *sim.Node) {
 	if ns.plant != nil {
 		ns.plant(&config, ns.cluster, n)
 	}
+	config.Cluster = ns.withStall(config.Cluster)
 	server, err := sshfront.New(sshfront.Config{HostKeys: testkey.HostKeys, Config: config})
 	ns.must(err)
 	listener := fake.Listen()
@@ -123,6 +139,29 @@ func (ns *nodes) startFront(n *sim.Node) {
 	}}
 }
 
+// tapInterceptor hands each tap to a function. Other commands pass unchanged.
+type tapInterceptor struct {
+	host.Cluster
+	propose func(context.Context, fsm.Tap) (fsm.Answer, error)
+}
+
+func (i tapInterceptor) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
+	if tap, isTap := command.(fsm.Tap); isTap {
+		return i.propose(ctx, tap)
+	}
+	return i.Cluster.Propose(ctx, command)
+}
+
+// withStall holds each tap until stalledUntil, after its node has checked it. Only the state machine can then refuse it.
+func (ns *nodes) withStall(next host.Cluster) host.Cluster {
+	return tapInterceptor{next, func(ctx context.Context, tap fsm.Tap) (fsm.Answer, error) {
+		if until := ns.stalledUntil.Load(); until != nil {
+			time.Sleep(time.Until(*until))
+		}
+		return next.Propose(ctx, tap)
+	}}
+}
+
 // observe records the situation under the given leader.
 func (ns *nodes) observe(l leader) {
 	s := situation{leader: l}
@@ -131,6 +170,11 @@ func (ns *nodes) observe(l leader) {
 			name: n.Name, process: ns.fronts[n].process, connected: n.Running() && !slices.Contains(ns.isolated, n),
 			reach: cmp.Or(ns.withoutURL[n], ns.server.behaviourTo(n.Name)),
 		}
+		var r replica
+		if n.Running() {
+			r = replica{n.IsServing(), fsm.Query(n.View, (*fsm.State).Applied)}
+		}
+		ns.replicas[n.Name].set(r)
 	}
 	ns.leaders.set(l)
 	ns.situations.set(s)
@@ -240,6 +284,23 @@ func (ns *nodes) heal() {
 		}
 	}
 	ns.wait(stepDown) // the returning nodes may cause an election
+}
+
+// sleep lets a long time pass with all nodes down, which takes no CPU time. The nodes then find that time in their log.
+func (ns *nodes) sleep(d time.Duration) {
+	ns.kill(ns.cluster.Nodes...)
+	ns.serving()
+	synctest.Sleep(d)
+	ns.upheave("wake up after %v", d)
+	for _, n := range ns.cluster.Nodes {
+		n.Clock.Skew(-d) // FastForward adds d again
+	}
+	ns.cluster.FastForward(d)
+	for _, n := range filter(ns.cluster.Nodes, (*sim.Node).Running) {
+		ns.startFront(n)
+	}
+	ns.heal()
+	ns.awaitLeader()
 }
 
 // setNtfy changes how ntfy treats some nodes.

@@ -61,6 +61,13 @@ type request struct {
 	isCall       bool     // it has the highest priority
 	botRooms     []string // the rooms of the lines that are calls of bots
 	more         bool
+	buttons      []button
+}
+
+// button is an action of a push. Its body is the ticket.
+type button struct {
+	Action, Label, URL, Body string
+	Clear                    bool
 }
 
 const moreLine = "More messages wait for you."
@@ -89,7 +96,11 @@ func (r request) String() string {
 	if r.isCheck {
 		return fmt.Sprintf("%s check %v (%s)", stamp(r.at), r.from, r.outcome)
 	}
-	return fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
+	push := fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
+	for _, b := range r.buttons {
+		push += ", ticket: " + b.Body
+	}
+	return push
 }
 
 // ntfy stands in for the server, and records all requests. The zero value accepts them.
@@ -135,7 +146,8 @@ func (n *ntfy) record(r request) {
 func (n *ntfy) received() []request {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.SortedStableFunc(slices.Values(n.requests), func(a, b request) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(n.requests, func(a, b request) int { return a.at.Compare(b.at) })
+	return slices.Clone(n.requests)
 }
 
 // pushes returns the received requests without the checks.
@@ -205,13 +217,14 @@ func parseRequest(req *http.Request) (request, error) {
 	var body struct {
 		Topic, Title, Message string
 		Priority              int
+		Actions               []button
 	}
 	if err := cmp.Or(req.Context().Err(), json.NewDecoder(req.Body).Decode(&body)); err != nil {
 		return request{}, err
 	}
 	text, more := strings.CutSuffix(renewalLine.ReplaceAllString(body.Message, ""), moreLine)
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
-	r := request{topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5}
+	r := request{topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5, buttons: body.Actions}
 	for _, line := range lines {
 		if match := botCallLine.FindStringSubmatch(line); match != nil {
 			r.botRooms = append(r.botRooms, match[1]+match[2])

@@ -47,6 +47,12 @@ const (
 	wrongSender  rule = "wrong sender"
 	wrongContent rule = "wrong content"
 	needlessVote rule = "election without a cause"
+	wrongButton  rule = "wrong button"
+	wrongTap     rule = "tap without a valid ticket"
+	tappedTwice  rule = "tap posted twice"
+	notPosted    rule = "tap not posted in time"
+	notListening rule = "no subscription"
+	needlessPush rule = "answered call pushed again"
 )
 
 type violation struct {
@@ -67,6 +73,31 @@ const (
 	stoodIn    count = "calls through a stand-in"
 	warned     count = "due warnings"
 	unwarned   count = "answers without a warning"
+
+	buttons        count = "due buttons"
+	noButtons      count = "withheld buttons"
+	skipped        count = "answered calls at a takeover"
+	pushedAfterTap count = "calls pushed after a tap"
+)
+
+// These count the calls in the posts to the topic for taps that a node of the majority has heard.
+const (
+	postedAtOnce  count = "taps posted at once"
+	postedLate    count = "taps posted after an outage"
+	postedByStale count = "taps posted by a node that was isolated"
+	postedEvicted count = "taps for evicted calls"
+	postedOld     count = "taps for calls of 11 hours ago"
+	repeated      count = "repeated taps"
+
+	forged        count = "junk and forged tickets"
+	overtaken     count = "taps that a change has overtaken"
+	expired       count = "expired tickets"
+	notCalled     count = "tickets of users who were not called"
+	lockedOut     count = "tickets of locked-out users"
+	voidAddress   count = "tickets of void addresses"
+	outsideRoom   count = "tickets from outside the room"
+	ignoredCaller count = "tickets for ignored callers"
+	muted         count = "tickets of muted users"
 )
 
 // oracle judges the record of a finished run.
@@ -78,6 +109,9 @@ type oracle struct {
 	situations timeline[situation]
 	upheavals  []time.Time
 	terminals  []*terminal
+	replicas   map[string]*timeline[replica]
+	topic      *topic
+	taps       []*tap
 	requests   []request            // the pushes
 	byNode     map[string][]request // the pushes again
 	doubts     map[string][]period  // by node; see doubtsOf
@@ -90,6 +124,7 @@ func newOracle(c *chat) *oracle {
 	ns.stopFronts() // ends the requests in flight
 	o := &oracle{
 		run: c.run, mentions: c.mentions, owners: c.owners, leaders: ns.leaders, situations: ns.situations, upheavals: ns.upheavals,
+		replicas: ns.replicas, topic: &ns.server.topic, taps: ns.taps(),
 		requests: ns.server.pushes(), byNode: map[string][]request{}, doubts: map[string][]period{}, tally: tally{},
 	}
 	for _, n := range ns.cluster.Nodes {
@@ -101,6 +136,9 @@ func newOracle(c *chat) *oracle {
 				o.trace = append(o.trace, r.String())
 			}
 		}
+	}
+	for _, t := range o.taps {
+		o.trace = append(o.trace, t.String())
 	}
 	return o
 }
@@ -116,12 +154,17 @@ func (o *oracle) judge() {
 		o.checkSender(r)
 		o.checkRate(r, earlier)
 		o.checkContent(r, earlier)
+		o.checkButton(r)
+		o.checkUnanswered(r)
 	}
 	o.checkDeliveries()
 	for _, t := range o.terminals {
 		o.checkTerminal(t)
 	}
 	o.checkElections()
+	o.checkListeners()
+	o.checkTaps()
+	o.countTakeovers()
 }
 
 // checkElections requires an upheaval shortly before each loss of a leader.
@@ -189,10 +232,14 @@ func (r request) isLineOf(line string, m *mention) bool {
 	return m.allowed.near(r.at, blur, func(e entry) bool { return e == entry{r.topic, line} })
 }
 
+// shows reports whether r has a line that may stand for m.
+func (r request) shows(m *mention) bool {
+	return r.mayInclude(m) && slices.ContainsFunc(r.lines, func(line string) bool { return r.isLineOf(line, m) })
+}
+
 // covers reports whether r has the line of m, or is full and says that more wait.
 func (o *oracle) covers(r request, m *mention) bool {
-	isShown := func(line string) bool { return r.isLineOf(line, m) }
-	return r.mayInclude(m) && (r.more && len(r.lines) == maxLines || slices.ContainsFunc(r.lines, isShown))
+	return r.more && len(r.lines) == maxLines && r.mayInclude(m) || r.shows(m)
 }
 
 func filter[T any](all []T, keep func(T) bool) (kept []T) {

@@ -20,29 +20,37 @@ import (
 // bug changes the wiring of a front end before it starts.
 type bug func(config *host.Config, cluster *sim.Cluster, node *sim.Node)
 
+// plantedBug is a bug with the rule that it must violate.
+type plantedBug struct {
+	name   string
+	plant  bug
+	breaks rule
+}
+
 func TestPlantedBugsAreFound(t *testing.T) {
-	long.Only(t, "it simulates a cluster for each bug")
-	for _, c := range []struct {
-		name   string
-		plant  bug
-		breaks rule
-	}{
+	findBugs(t, simulateStorms, []plantedBug{
 		{"no voter stands in", freezeReports, notPushed},
 		{"every tenth push is lost", loseSomePushes, notPushed},
-		{"calls have a lower priority", lowerPriority, notPushed},
+		{"calls have a lower priority", editPushes(`"priority":5`, `"priority":4`), notPushed},
 		{"a failure stays on its node", freezeReports, notWarned},
 		{"reports are half a minute late", delayReports, notWarned},
 		{"a 429 is taken for success", misread(limits, accepts), notWarned},
 		{"accepted pushes are taken for 429s", misread(accepts, limits), falseWarning},
 		{"each push is sent twice", repeatPushes, tooOften},
 		{"a 429 calls for a stand-in", misread(limits, forbids), wrongSender},
-	} {
+	})
+}
+
+// findBugs plays seeds for each bug until one shows it.
+func findBugs(t *testing.T, simulate simulation, bugs []plantedBug) {
+	long.Only(t, "it simulates a cluster for each bug")
+	for _, c := range bugs {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			isFound := false
 			for seed := uint64(1); seed <= lastFixedSeed && !isFound; seed++ {
 				synctest.Test(t, func(t *testing.T) {
-					o := simulateStorms(&run{T: t, dice: newDice(seed, 0), plant: c.plant}, seed)
+					o := simulate(&run{T: t, dice: newDice(seed, 0), plant: c.plant}, seed)
 					o.judge()
 					isFound = slices.ContainsFunc(o.violations, func(v violation) bool { return v.rule == c.breaks })
 					t.Logf("seed %d: %d violations, found: %t", seed, len(o.violations), isFound)
@@ -139,10 +147,13 @@ func loseSomePushes(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
 	})
 }
 
-func lowerPriority(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
-	interceptPushes(c, func(body []byte, send sendFunc) (*http.Response, error) {
-		return send(bytes.Replace(body, []byte(`"priority":5`), []byte(`"priority":4`), 1))
-	})
+// editPushes returns a bug that replaces a text in the JSON of each push.
+func editPushes(text, with string) bug {
+	return func(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
+		interceptPushes(c, func(body []byte, send sendFunc) (*http.Response, error) {
+			return send(bytes.Replace(body, []byte(text), []byte(with), 1))
+		})
+	}
 }
 
 func repeatPushes(c *host.Config, _ *sim.Cluster, _ *sim.Node) {

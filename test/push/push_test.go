@@ -147,6 +147,8 @@ type run struct {
 	dice
 	trace []string
 	plant bug // may be nil
+
+	pushText bool // the nodes have --push-text
 }
 
 func (r *run) must(err error) {
@@ -168,6 +170,8 @@ func (r *run) printTraceOnFailure() {
 }
 
 func stamp(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 

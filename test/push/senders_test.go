@@ -39,10 +39,14 @@ func doubtsOf(requests []request) (doubts []period) {
 	return doubts
 }
 
+// isDoubted reports whether the failed requests of a node count against it at some time of a period.
+func (o *oracle) isDoubted(node string, from, to time.Time) bool {
+	return slices.ContainsFunc(o.doubts[node], func(p period) bool { return !to.Before(p.from) && !from.After(p.to) })
+}
+
 // isTrusted reports whether every node must believe at time t that the given node can push.
 func (o *oracle) isTrusted(node string, t time.Time) bool {
-	isDoubted := slices.ContainsFunc(o.doubts[node], func(p period) bool { return !t.Before(p.from) && !t.After(p.to) })
-	return !isDoubted && !o.situations.within(t.Add(-spread), t, func(s situation) bool {
+	return !o.isDoubted(node, t, t) && !o.situations.within(t.Add(-spread), t, func(s situation) bool {
 		return !s.of(node).connected || !s.of(node).hasURL()
 	})
 }

@@ -22,7 +22,7 @@ func TestCallsRingOrWarnAcrossRandomSeeds(t *testing.T) {
 func simulateStorms(r *run, seed uint64) *oracle {
 	nodes := startNodes(r)
 	defer nodes.close()
-	team := newTeam(r, nodes)
+	team := newTeam(r, nodes, []string{"#ops", "#dev", "#db"}, "alice", "bob", "carol")
 	defer team.logOut()
 	plan := newDice(seed, 1) // separate from the callers' choices, whose number depends on the scheduling
 	faults := outages{nodes, plan}
@@ -126,9 +126,9 @@ type team struct {
 	terminals []*terminal
 }
 
-func newTeam(r *run, ns *nodes) *team {
+func newTeam(r *run, ns *nodes, rooms []string, members ...string) *team {
 	t := &team{callers: map[*sim.Node]*user{}, current: map[*sim.Node]*terminal{}}
-	t.chat = newChat(r, ns, []string{"#ops", "#dev", "#db"}, "alice", "bob", "carol")
+	t.chat = newChat(r, ns, rooms, members...)
 	t.do(t.moderator, fsm.SetPush{Value: "off"})
 	for i, value := range []string{"on", "text"} { // only "on" shows every room of a push, and only "text" every call
 		t.users[i].push = value
@@ -202,10 +202,11 @@ func (t *team) callAsBot(place string, calls int) {
 }
 
 // page calls one member as the bot.
-func (t *team) page() {
-	to := pick(t.dice, t.users)
-	call := mention{from: t.bot, place: room.Conversation(t.bot.identity(), to.identity()), text: fmt.Sprint("text", t.next()), posted: time.Now()}
-	call.id = t.do(t.bot, fsm.Post{To: to.nick, Text: call.text, Form: fsm.Call})
+func (t *team) page() { t.callMember(t.bot, pick(t.dice, t.users)) }
+
+func (t *team) callMember(from, to *user) {
+	call := mention{from: from, place: room.Conversation(from.identity(), to.identity()), text: fmt.Sprint("text", t.next()), posted: time.Now()}
+	call.id = t.do(from, fsm.Post{To: to.nick, Text: call.text, Form: fsm.Call})
 	t.addCall(call, to)
 }
 

@@ -189,19 +189,22 @@ func (s *stream) Close() error {
 	return nil
 }
 
+func isSubscription(req *http.Request) bool {
+	return req.Method == http.MethodGet && req.URL.Path == "/"+tapTopic+"/json"
+}
+
 // serveTopic answers a node's subscription or its test. Neither is recorded as a request, so that they excuse no late
 // push and no false warning.
 func (l link) serveTopic(req *http.Request) (*http.Response, error) {
 	node := l.sender().node
 	outcome := l.server.behaviourTo(node)
 	isTest := req.Method == http.MethodPost && req.URL.Path == "/"+tapTopic
-	isSubscription := req.Method == http.MethodGet && req.URL.Path == "/"+tapTopic+"/json"
 	switch {
 	case outcome != accepts && !outcome.isDenial(): // the request fails like a push
 	case isTest && req.Header.Get("Authorization") == "":
 		outcome = accepts
 	case outcome == rejectsToken:
-	case isSubscription && hasToken(req):
+	case isSubscription(req) && hasToken(req):
 		since, _ := time.ParseDuration(req.URL.Query().Get("since")) // without it, ntfy sends no old posts
 		return &http.Response{StatusCode: http.StatusOK, Body: l.server.topic.subscribe(req.Context(), node, l.process, since)}, nil
 	default:

@@ -32,20 +32,20 @@ type chat struct {
 }
 
 func newChat(r *run, ns *nodes, rooms []string, nicks ...string) *chat {
-	c := &chat{run: r, nodes: ns, rooms: rooms, model: model{owners: map[string]*user{}}}
+	c := &chat{run: r, nodes: ns, rooms: rooms, model: model{owners: map[string]*user{}, showsCalls: r.pushText}}
 	c.admin(fsm.SetSetting{Name: setting.RegistrationAuto, Value: 1})
 	c.admin(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: messagesInMemory})
 	c.admin(fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(time.Minute / time.Microsecond)}) // renewals take CPU time
 	c.moderator = c.newUser("mod")
 	c.turnPushOn(c.moderator)
+	if slices.Contains(rooms, privateRoom) {
+		c.do(c.moderator, fsm.SetPrivate{Room: privateRoom, On: true})
+	}
 	for _, nick := range nicks {
 		u := c.newUser(nick)
 		c.do(u, fsm.SetOwn{Name: profile.Keywords, Value: u.keyword()})
 		c.turnPushOn(u)
 		c.users = append(c.users, u)
-	}
-	if slices.Contains(rooms, privateRoom) {
-		c.do(c.moderator, fsm.SetPrivate{Room: privateRoom, On: true})
 	}
 	return c
 }
@@ -54,10 +54,13 @@ func newChat(r *run, ns *nodes, rooms []string, nicks ...string) *chat {
 func (c *chat) newUser(nick string) *user {
 	u := &user{
 		nick: nick, joined: map[string]time.Time{}, in: map[string]bool{}, silenced: map[string]bool{},
-		ignores: map[*user]bool{}, readTo: map[string]id.Event{},
+		muted: map[string]bool{}, ignores: map[*user]bool{}, readTo: map[string]id.Event{},
 	}
 	c.allow(u)
 	for _, name := range c.rooms {
+		if name == privateRoom && c.moderator != nil {
+			c.do(c.moderator, fsm.Invite{Room: name, Who: u.identity()})
+		}
 		c.join(u, name)
 	}
 	return u
@@ -148,7 +151,7 @@ func (c *chat) updateTimelines() {
 				inMemory[m.place] = kept
 			}
 			m.evicted.set(len(kept) == 0 || kept[0].ID.After(m.id))
-			m.allowed.set(c.entryOf(m))
+			c.update(m)
 		}
 	})
 }
@@ -209,7 +212,7 @@ func (c *chat) addCall(call mention, recipients ...*user) (added []*mention) {
 	for _, u := range recipients {
 		m := call
 		m.to, m.isCall = u, true
-		m.allowed.set(c.entryOf(&m))
+		c.update(&m)
 		added = append(added, &m)
 	}
 	c.mentions = append(c.mentions, added...)
@@ -279,10 +282,15 @@ func (c *chat) burst(m *mention) {
 		return
 	}
 	c.post(m.from, m.to, m.place)
-	c.record("burst in %s", m.place)
+	c.flood(m.place)
+}
+
+// flood evicts a room's messages from memory.
+func (c *chat) flood(name string) {
+	c.record("flood in %s", name)
 	c.visit(c.moderator, func(seat *cluster.Seat) {
 		for range messagesInMemory {
-			c.propose(seat, fsm.Post{Room: m.place, Text: "noise"})
+			c.propose(seat, fsm.Post{Room: name, Text: "noise"})
 		}
 	})
 }
@@ -384,6 +392,10 @@ func (c *chat) changePush(m *mention) {
 		c.turnPushOn(m.to)
 		return
 	}
+	c.turnPushOff(m)
+}
+
+func (c *chat) turnPushOff(m *mention) {
 	c.do(m.to, fsm.SetPush{Value: "off"})
 	m.to.topic = ""
 	c.later(m.to, func() { c.turnPushOn(m.to) })

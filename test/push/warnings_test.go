@@ -104,7 +104,7 @@ func (o *oracle) standInsMayPush(s situation, call []*mention, t time.Time) (end
 			opens = append(opens, open)
 		}
 		if len(opens) > 0 {
-			end = latest(end, slices.MinFunc(opens, time.Time.Compare))
+			end = latest(end, earliest(opens...))
 		}
 	}
 	return end

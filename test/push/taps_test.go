@@ -1,0 +1,275 @@
+package push
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// The bounds of law 3.
+const (
+	ticketLife   = 12 * time.Hour
+	lookBack     = 15 * time.Minute // a subscription begins with the posts of this period
+	tapDelay     = 2 * time.Second  // while nothing has failed
+	recovery     = 15 * time.Second // after a fault
+	resubscribe  = 100 * time.Second
+	testInterval = time.Hour
+)
+
+// stall is how long a tap is held on its node, so that a change overtakes it.
+const stall = 5 * blur
+
+// answer is one call in a ticket that was posted.
+type answer struct {
+	call  *mention
+	topic string
+	at    time.Time
+}
+
+// checkTaps requires a message for each valid ticket, and a valid ticket for each message.
+func (o *oracle) checkTaps() {
+	var answers []answer
+	spent := map[*mention]time.Time{} // from then on, a call explains no further tap while its tap is in memory
+	for _, p := range filter(o.topic.posts, func(p post) bool { return p.process == 0 }) {
+		deadline, isHeard := o.deadlineOf(p)
+		t, isTicket := o.parseTicket(p.body)
+		if !isTicket && isHeard {
+			o.tally[forged]++
+		}
+		for _, call := range t.calls {
+			a := answer{o.mentionOf(o.owners[t.topic], call), t.topic, p.at}
+			if a.call != nil {
+				answers = append(answers, a)
+			}
+			if !isHeard {
+				continue
+			}
+			if a.isOwed(deadline) {
+				o.checkPosted(a, deadline)
+				spent[a.call] = earliest(cmp.Or(spent[a.call], deadline), deadline)
+			} else if obstacle := o.obstacleTo(a); obstacle != "" {
+				o.tally[obstacle]++
+			}
+		}
+	}
+	o.checkExplained(answers, spent)
+}
+
+// deadlineOf returns by when a post must have had its effect. It returns false if the faults have lasted too long.
+func (o *oracle) deadlineOf(p post) (deadline time.Time, isHeard bool) {
+	for t := p.at; t.Sub(p.at) < lookBack-recovery && t.Before(time.Now()); t = t.Add(poll) {
+		changed := o.situations.at(t).at
+		switch {
+		case len(o.listeners(t)) == 0:
+			deadline = time.Time{}
+		case t.Equal(p.at) && t.Sub(changed) > recovery:
+			deadline = t.Add(tapDelay)
+		case deadline.IsZero(), t.Sub(changed) <= poll:
+			deadline = t.Add(recovery)
+		case !t.Before(deadline):
+			return deadline, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// listeners returns the nodes that serve in a majority at time t, and have a subscription that works.
+func (o *oracle) listeners(t time.Time) (nodes []string) {
+	s := o.situations.at(t).value
+	for _, v := range s.voters {
+		if s.leader != (leader{}) && v.connected && o.replicas[v.name].at(t).value.serves && o.isSubscribed(v.process, t, t) {
+			nodes = append(nodes, v.name)
+		}
+	}
+	return nodes
+}
+
+// isSubscribed reports whether a process had a subscription that worked at some time of a period.
+func (o *oracle) isSubscribed(process int, from, to time.Time) bool {
+	return slices.ContainsFunc(o.topic.streams, func(s *stream) bool {
+		return s.process == process && !s.opened.After(to) && s.ended.After(from)
+	})
+}
+
+// isOwed reports whether the call was addressed to the user when it was made, and the ticket was valid until the deadline.
+func (a answer) isOwed(deadline time.Time) bool {
+	m := a.call
+	return m != nil && m.isCall && m.allowed[0].value != entry{} && deadline.Sub(m.posted) < ticketLife && m.mustAnswer(a.topic, a.at, deadline)
+}
+
+// obstacleTo returns why a ticket was void. It returns "" for a call that had been answered before.
+func (o *oracle) obstacleTo(a answer) count {
+	if a.call == nil {
+		return notCalled
+	}
+	switch r := a.call.rights.at(a.at).value; {
+	case o.isAnswered(a.call, a.at.Add(-blur)):
+		return ""
+	case r.topic == "":
+		return r.obstacle
+	case r.topic != a.topic:
+		return voidAddress
+	case a.at.Sub(a.call.posted) > ticketLife:
+		return expired
+	case !a.call.mustAnswer(a.topic, a.at, a.at.Add(stall)):
+		return overtaken
+	}
+	return ""
+}
+
+// checkPosted requires that a tap follows the call by the deadline.
+func (o *oracle) checkPosted(a answer, deadline time.Time) {
+	m := a.call
+	listeners := o.listeners(deadline)
+	if !o.isAnswered(m, deadline) {
+		o.violate(notPosted, "by %s through %v, the tap of %s for %v", stamp(deadline), listeners, stamp(a.at), m)
+		return
+	}
+	if o.isAnswered(m, a.at.Add(-blur)) {
+		o.tally[repeated]++
+		return
+	}
+	wasConnected := func(node string) bool { return o.situations.at(a.at).value.of(node).connected }
+	for kind, applies := range map[count]bool{
+		postedAtOnce:  deadline.Sub(a.at) == tapDelay,
+		postedLate:    deadline.Sub(a.at) > tapDelay,
+		postedByStale: len(listeners) == 1 && !wasConnected(listeners[0]),
+		postedEvicted: m.evicted.at(a.at).value,
+		postedOld:     a.at.Sub(m.posted) > ticketLife-time.Hour,
+	} {
+		if applies {
+			o.tally[kind]++
+		}
+	}
+}
+
+// checkExplained requires a separate call for each tap, for which its user had a valid ticket.
+func (o *oracle) checkExplained(answers []answer, spent map[*mention]time.Time) {
+	candidates := make([][]*mention, len(o.taps))
+	explained := map[*mention]int{} // the index of the tap
+	// assign finds a call for a tap. It may move earlier taps to other calls.
+	var assign func(i int, tried map[*mention]bool) bool
+	assign = func(i int, tried map[*mention]bool) bool {
+		for _, m := range candidates[i] {
+			if tried[m] {
+				continue
+			}
+			tried[m] = true
+			if other, isTaken := explained[m]; !isTaken || assign(other, tried) {
+				explained[m] = i
+				return true
+			}
+		}
+		return false
+	}
+	for i, t := range o.taps {
+		valid := filter(answers, t.mayComeFrom)
+		for _, a := range valid {
+			end, isSpent := spent[a.call]
+			isInMemory := func(earlier *tap) bool { return earlier != t && !earlier.isEvicted(t.stamped) }
+			if !isSpent || !t.stamped.After(end) || !slices.ContainsFunc(o.tapsAfter(a.call, end), isInMemory) {
+				candidates[i] = append(candidates[i], a.call)
+			}
+		}
+		switch {
+		case len(valid) == 0, !t.Emote, t.Text != tapText:
+			o.violate(wrongTap, "%v", t)
+		case !assign(i, map[*mention]bool{}):
+			o.violate(tappedTwice, "%v", t)
+		}
+	}
+}
+
+// mayComeFrom reports whether a ticket was valid for t.
+func (t *tap) mayComeFrom(a answer) bool {
+	checked := t.stamped
+	if a.call.rights.at(checked).value.obstacle == ignoredCaller { // only the node checks this right
+		checked = checked.Add(-stall)
+	}
+	isInTime := a.at.Sub(checked) <= blur && t.stamped.Sub(a.call.posted) <= ticketLife+blur
+	return t.follows(a.call) && isInTime && a.call.mayAnswer(a.topic, checked)
+}
+
+// tapsAfter returns the taps that follow m, and that were in the log by time t.
+func (o *oracle) tapsAfter(m *mention, t time.Time) []*tap {
+	return filter(o.taps, func(other *tap) bool { return other.follows(m) && !other.stamped.After(t) })
+}
+
+// isAnswered reports whether a tap is known to follow m at time t.
+func (o *oracle) isAnswered(m *mention, t time.Time) bool {
+	taps := o.tapsAfter(m, t)
+	return len(taps) > 0 && !taps[0].seen.After(t)
+}
+
+// maySkip reports whether a tap follows m, and the node may have taken over between that tap and time t.
+func (o *oracle) maySkip(node string, m *mention, t time.Time) bool {
+	taps := o.tapsAfter(m, t)
+	if len(taps) == 0 {
+		return false
+	}
+	from := taps[0].stamped.Add(-settle)
+	elected := o.leaders.at(t)
+	return elected.value.node != node || elected.at.After(from) || o.isDoubted(node, from, t)
+}
+
+// mustSkip reports whether a tap that follows m is in memory at time t, and the node had applied it before it took over.
+func (o *oracle) mustSkip(node string, m *mention, t time.Time) bool {
+	taps := filter(o.tapsAfter(m, t), func(other *tap) bool { return !other.isEvicted(t) })
+	if len(taps) == 0 {
+		return false
+	}
+	for at := taps[0].seen; at.Before(t.Add(-poll)); at = at.Add(poll) {
+		s := o.situations.at(at).value
+		isIdle := s.leader != leader{} && s.leader.node != node && o.isTrusted(s.leader.node, at)
+		if isIdle && s.of(node).connected && o.replicas[node].at(at).value.applied >= taps[0].ID.Index {
+			return true
+		}
+	}
+	return false
+}
+
+// checkUnanswered requires that each line of a push stands for a message that its sender need not skip.
+func (o *oracle) checkUnanswered(r request) {
+	for _, line := range r.lines {
+		shown := filter(o.mentions, func(m *mention) bool { return r.mayInclude(m) && r.isLineOf(line, m) })
+		isOpen := func(m *mention) bool { return !o.mustSkip(r.from.node, m, r.at) }
+		if len(shown) > 0 && !slices.ContainsFunc(shown, isOpen) {
+			o.violate(needlessPush, "%q in %v", line, r)
+		}
+	}
+}
+
+// countTakeovers counts the calls that a new leader would have had to push, if no tap followed them.
+func (o *oracle) countTakeovers() {
+	for _, elected := range o.leaders {
+		t := elected.at.Add(settle + 2*poll)
+		if o.leaders.at(t) != elected || !o.isSettled(t) || !o.isTrusted(elected.value.node, t) {
+			continue
+		}
+		o.tally[skipped] += len(filter(o.mentions, func(m *mention) bool {
+			return t.Sub(m.posted) < giveUp && m.isOwedUntil(t) && o.mustSkip(elected.value.node, m, elected.at)
+		}))
+	}
+}
+
+// checkListeners requires that each node that reaches ntfy subscribes in time, and does not test the topic too often.
+func (o *oracle) checkListeners() {
+	for i := range len(situation{}.voters) {
+		for t := o.situations[0].at; t.Before(time.Now()); t = t.Add(recheck) {
+			v, from := o.situations.at(t).value.voters[i], t.Add(-resubscribe)
+			hasChanged := func(s situation) bool { return s.voters[i].process != v.process || s.voters[i].reach != accepts }
+			if v.process == 0 || o.isSubscribed(v.process, from, t) || o.situations.within(from, t, hasChanged) || o.isDoubted(v.name, from, t) {
+				continue
+			}
+			o.violate(notListening, "%s from %s to %s", v.name, stamp(from), stamp(t))
+			break
+		}
+	}
+	tested := map[int]time.Time{} // by process
+	for _, p := range filter(o.topic.posts, func(p post) bool { return p.process != 0 }) {
+		if p.at.Sub(tested[p.process]) < testInterval {
+			o.violate(tooOften, "process %d tests the topic again at %s", p.process, stamp(p.at))
+		}
+		tested[p.process] = p.at
+	}
+}
