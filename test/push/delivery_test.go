@@ -33,7 +33,7 @@ func (o *oracle) checkDeliveries() {
 		if m.isCall && !o.isByLeader(*push) {
 			o.tally[stoodIn]++
 		}
-		if o.isAnswered(m, push.at) && !o.maySkip(push.from.node, m, push.at) {
+		if o.isAnswered(m, push.at) && !o.maySkip(m, push.at) {
 			o.tally[pushedAfterTap]++
 		}
 	}
@@ -87,7 +87,7 @@ func (o *oracle) mayWait(node string, m *mention, t time.Time) bool {
 	if i := slices.IndexFunc(sent, func(r request) bool { return r.at.After(t) }); i >= 0 {
 		sent = sent[:i]
 	}
-	if isPaused(sent, t) || o.mayHaveMissed(node, m, t) || o.maySkip(node, m, t) {
+	if isPaused(sent, t) || o.mayHaveMissed(node, m, t) || o.maySkip(m, t) {
 		return true
 	}
 	own := filter(sent, func(r request) bool {

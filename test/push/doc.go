@@ -53,8 +53,7 @@
 // once its failed requests no longer count against it. The law has these exceptions:
 //
 //   - A ticket is given up 15 minutes after it was posted to ntfy.
-//   - A ticket adds no message if a tap of its user already follows the call. It may add its one message when that tap has
-//     left the memory.
+//   - A ticket adds no message if a tap of its user already follows the call.
 //   - A ticket that was refused may be posted later, when its user has the right again, because each new subscription
 //     repeats the last 15 minutes.
 //   - A tap that its node has already checked is posted even if its user begins to ignore the caller meanwhile.
@@ -64,8 +63,8 @@
 // user may answer, so a member outside a private room learns nothing (tickets_test.go). A node adds the button exactly
 // while its test has come back and ntfy has not refused the topic since. It tests the topic at most once an hour.
 //
-// A node that takes over does not push a call if it had applied a tap that follows it, and that tap is still in memory.
-// Law 1 excuses only such a node. A leader that was already pushing must push the call.
+// No node pushes a call once it has applied a tap for that call, or for a later call of its mailbox and place. Law 1
+// excuses only those calls. A newer call must ring, also after a failover, even if the message of a tap follows it.
 //
 // # The runs
 //

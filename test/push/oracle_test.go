@@ -112,6 +112,7 @@ type oracle struct {
 	replicas   map[string]*timeline[replica]
 	topic      *topic
 	taps       []*tap
+	answers    []answer
 	requests   []request            // the pushes
 	byNode     map[string][]request // the pushes again
 	doubts     map[string][]period  // by node; see doubtsOf
@@ -149,6 +150,7 @@ func (o *oracle) violate(broken rule, format string, args ...any) {
 
 // judge records the violations and the tally.
 func (o *oracle) judge() {
+	o.checkTaps()
 	for i, r := range o.requests {
 		earlier := filter(o.requests[:i], func(e request) bool { return e.from == r.from && e.process == r.process })
 		o.checkSender(r)
@@ -163,7 +165,6 @@ func (o *oracle) judge() {
 	}
 	o.checkElections()
 	o.checkListeners()
-	o.checkTaps()
 	o.countTakeovers()
 }
 

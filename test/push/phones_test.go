@@ -266,13 +266,18 @@ func (d *drill) restore() {
 	d.nodes.wait(poll)
 }
 
-// tapThenFailOver lets the leader push a call that taps follow. Its successor must not repeat that push.
+// tapThenFailOver lets the leader push a call that taps follow. Its successor must not repeat the pushes that
+// were tapped, and must push a newer call.
 func (d *drill) tapThenFailOver() {
 	d.callRoom(d.caller(0), "#ops") // the call after this one must wait for its push
 	d.nodes.wait(poll)
 	d.change()
 	d.tapButtons(d.users...)
 	d.awaitPushes()
+	d.callRoom(d.caller(2), "#ops") // waits for its push too, while the next taps follow it
+	d.updateTimelines()
+	d.tapButtons(d.users...)
+	d.nodes.wait(tapDelay + 2*time.Second)
 	if d.plan.oneIn(2) { // the taps leave the memory too
 		d.flood("#ops")
 		d.updateTimelines()

@@ -16,10 +16,7 @@ type tap struct {
 	archival.Row
 	stamped time.Time // by the leader
 	seen    time.Time // when a node was found to have applied it
-	evicted time.Time // when it left the memory, or zero
 }
-
-func (t *tap) isEvicted(at time.Time) bool { return !t.evicted.IsZero() && !t.evicted.After(at) }
 
 func (t *tap) String() string {
 	return fmt.Sprintf("%s * %s %s, in %q", stamp(t.stamped), t.Nick, t.Text, t.Place)
@@ -40,16 +37,10 @@ func (ns *nodes) taps() (taps []*tap) {
 	}
 	slices.SortFunc(rows, func(a, b archival.Row) int { return a.ID.Compare(b.ID) })
 	rows = slices.CompactFunc(rows, func(a, b archival.Row) bool { return a.ID == b.ID })
-	for i, row := range rows {
-		if !row.Emote && row.Text != tapText {
-			continue
+	for _, row := range rows {
+		if row.Emote || row.Text == tapText {
+			taps = append(taps, &tap{Row: row, stamped: time.UnixMicro(int64(row.Wall)), seen: ns.firstApplied(row.ID.Index)})
 		}
-		t := &tap{Row: row, stamped: time.UnixMicro(int64(row.Wall)), seen: ns.firstApplied(row.ID.Index)}
-		newer := filter(rows[i+1:], func(other archival.Row) bool { return other.Place == row.Place })
-		if len(newer) >= messagesInMemory {
-			t.evicted = time.UnixMicro(int64(newer[messagesInMemory-1].Wall))
-		}
-		taps = append(taps, t)
 	}
 	return taps
 }

@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -24,12 +23,11 @@ type answer struct {
 	call  *mention
 	topic string
 	at    time.Time
+	due   time.Time // by when the log must have it; zero if it is not owed
 }
 
-// checkTaps requires a message for each valid ticket, and a valid ticket for each message.
+// checkTaps requires a message for each valid ticket, and a valid ticket for each message. It fills in o.answers.
 func (o *oracle) checkTaps() {
-	var answers []answer
-	spent := map[*mention]time.Time{} // from then on, a call explains no further tap while its tap is in memory
 	for _, p := range filter(o.topic.posts, func(p post) bool { return p.process == 0 }) {
 		deadline, isHeard := o.deadlineOf(p)
 		t, isTicket := o.parseTicket(p.body)
@@ -37,22 +35,21 @@ func (o *oracle) checkTaps() {
 			o.tally[forged]++
 		}
 		for _, call := range t.calls {
-			a := answer{o.mentionOf(o.owners[t.topic], call), t.topic, p.at}
-			if a.call != nil {
-				answers = append(answers, a)
-			}
-			if !isHeard {
-				continue
-			}
-			if a.isOwed(deadline) {
+			a := answer{call: o.mentionOf(o.owners[t.topic], call), topic: t.topic, at: p.at}
+			switch {
+			case !isHeard:
+			case a.isOwed(deadline):
+				a.due = deadline
 				o.checkPosted(a, deadline)
-				spent[a.call] = earliest(cmp.Or(spent[a.call], deadline), deadline)
-			} else if obstacle := o.obstacleTo(a); obstacle != "" {
-				o.tally[obstacle]++
+			case o.obstacleTo(a) != "":
+				o.tally[o.obstacleTo(a)]++
+			}
+			if a.call != nil {
+				o.answers = append(o.answers, a)
 			}
 		}
 	}
-	o.checkExplained(answers, spent)
+	o.checkExplained()
 }
 
 // deadlineOf returns by when a post must have had its effect. It returns false if the faults have lasted too long.
@@ -144,7 +141,7 @@ func (o *oracle) checkPosted(a answer, deadline time.Time) {
 }
 
 // checkExplained requires a separate call for each tap, for which its user had a valid ticket.
-func (o *oracle) checkExplained(answers []answer, spent map[*mention]time.Time) {
+func (o *oracle) checkExplained() {
 	candidates := make([][]*mention, len(o.taps))
 	explained := map[*mention]int{} // the index of the tap
 	// assign finds a call for a tap. It may move earlier taps to other calls.
@@ -163,11 +160,12 @@ func (o *oracle) checkExplained(answers []answer, spent map[*mention]time.Time) 
 		return false
 	}
 	for i, t := range o.taps {
-		valid := filter(answers, t.mayComeFrom)
+		valid := filter(o.answers, t.mayComeFrom)
 		for _, a := range valid {
-			end, isSpent := spent[a.call]
-			isInMemory := func(earlier *tap) bool { return earlier != t && !earlier.isEvicted(t.stamped) }
-			if !isSpent || !t.stamped.After(end) || !slices.ContainsFunc(o.tapsAfter(a.call, end), isInMemory) {
+			hasSpentCall := func(other answer) bool {
+				return other.call == a.call && !other.due.IsZero() && t.stamped.After(other.due)
+			}
+			if !slices.ContainsFunc(o.answers, hasSpentCall) {
 				candidates[i] = append(candidates[i], a.call)
 			}
 		}
@@ -201,28 +199,23 @@ func (o *oracle) isAnswered(m *mention, t time.Time) bool {
 	return len(taps) > 0 && !taps[0].seen.After(t)
 }
 
-// maySkip reports whether a tap follows m, and the node may have taken over between that tap and time t.
-func (o *oracle) maySkip(node string, m *mention, t time.Time) bool {
-	taps := o.tapsAfter(m, t)
-	if len(taps) == 0 {
-		return false
-	}
-	from := taps[0].stamped.Add(-settle)
-	elected := o.leaders.at(t)
-	return elected.value.node != node || elected.at.After(from) || o.isDoubted(node, from, t)
+// covers reports whether the answer is for m, or for a later call that is pushed together with m.
+func (a answer) covers(m *mention) bool {
+	return a.call.to == m.to && a.call.place == m.place && a.call.mailbox() == m.mailbox() && !m.id.After(a.call.id)
 }
 
-// mustSkip reports whether a tap that follows m is in memory at time t, and the node had applied it before it took over.
+// maySkip reports whether a ticket that covers m was posted by time t.
+func (o *oracle) maySkip(m *mention, t time.Time) bool {
+	return slices.ContainsFunc(o.answers, func(a answer) bool { return a.covers(m) && !a.at.After(t) })
+}
+
+// mustSkip reports whether a node must have applied a tap that covers m, some time before time t.
 func (o *oracle) mustSkip(node string, m *mention, t time.Time) bool {
-	taps := filter(o.tapsAfter(m, t), func(other *tap) bool { return !other.isEvicted(t) })
-	if len(taps) == 0 {
-		return false
-	}
-	for at := taps[0].seen; at.Before(t.Add(-poll)); at = at.Add(poll) {
-		s := o.situations.at(at).value
-		isIdle := s.leader != leader{} && s.leader.node != node && o.isTrusted(s.leader.node, at)
-		if isIdle && s.of(node).connected && o.replicas[node].at(at).value.applied >= taps[0].ID.Index {
-			return true
+	for _, a := range filter(o.answers, func(a answer) bool { return a.covers(m) && !a.due.IsZero() }) {
+		for at := a.due; at.Before(t.Add(-time.Second - poll)); at = at.Add(poll) {
+			if o.situations.at(at).value.of(node).connected && o.replicas[node].at(at).value.serves {
+				return true
+			}
 		}
 	}
 	return false
@@ -239,7 +232,7 @@ func (o *oracle) checkUnanswered(r request) {
 	}
 }
 
-// countTakeovers counts the calls that a new leader would have had to push, if no tap followed them.
+// countTakeovers counts the calls that a new leader would have had to push, if they had not been tapped.
 func (o *oracle) countTakeovers() {
 	for _, elected := range o.leaders {
 		t := elected.at.Add(settle + 2*poll)

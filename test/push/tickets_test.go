@@ -104,7 +104,7 @@ func (o *oracle) checkButton(r request) {
 	}
 	o.tally[buttons]++
 	for _, m := range shown {
-		isCertain := o.isDue(m, r) && m.isOwedUntil(r.at) && !o.mayHaveMissed(r.from.node, m, r.at) && !o.maySkip(r.from.node, m, r.at)
+		isCertain := o.isDue(m, r) && m.isOwedUntil(r.at) && !o.mayHaveMissed(r.from.node, m, r.at) && !o.maySkip(m, r.at)
 		if isCertain && (listed[m.place] == nil || m.id.After(listed[m.place].id)) {
 			o.violate(wrongButton, "the ticket does not answer %v: %v", m, r)
 		}
