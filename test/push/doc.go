@@ -63,8 +63,9 @@
 // user may answer, so a member outside a private room learns nothing (tickets_test.go). A node adds the button exactly
 // while its test has come back and ntfy has not refused the topic since. It tests the topic at most once an hour.
 //
-// No node pushes a call once it has applied a tap for that call, or for a later call of its mailbox and place. Law 1
-// excuses only those calls. A newer call must ring, also after a failover, even if the message of a tap follows it.
+// No node pushes a call once it has applied a tap for that call, or for a later call of its mailbox and place that it
+// would otherwise push. Law 1 excuses only those calls. A newer call must ring, also after a failover, even if the message
+// of a tap follows it.
 //
 // # The runs
 //

@@ -211,7 +211,8 @@ func (o *oracle) maySkip(m *mention, t time.Time) bool {
 
 // mustSkip reports whether a node must have applied a tap that covers m, some time before time t.
 func (o *oracle) mustSkip(node string, m *mention, t time.Time) bool {
-	for _, a := range filter(o.answers, func(a answer) bool { return a.covers(m) && !a.due.IsZero() }) {
+	isBinding := func(a answer) bool { return a.covers(m) && !a.due.IsZero() && (a.call == m || a.call.isOwedUntil(t)) }
+	for _, a := range filter(o.answers, isBinding) {
 		for at := a.due; at.Before(t.Add(-time.Second - poll)); at = at.Add(poll) {
 			if o.situations.at(at).value.of(node).connected && o.replicas[node].at(at).value.serves {
 				return true
