@@ -1,7 +1,9 @@
 package fsm
 
 import (
-	"strconv"
+	"encoding/binary"
+	"slices"
+	"strings"
 
 	"moniker/fsm/history"
 	"moniker/fsm/id"
@@ -115,11 +117,21 @@ func (s *State) nickOfAbsent(who id.Identity) (best lease.Ownership, found bool)
 	return best, found
 }
 
-// HasTapped reports whether the state has accepted a user's tap for exactly this call. It knows a tap for as long as its
-// idempotency key is kept, even if its message was edited, deleted or evicted.
+// HasTapped reports whether TappedCalls has a call.
 func (s *State) HasTapped(who id.Identity, call id.Event) bool {
-	_, tapped := s.users.FindPost(who, tapKey(call))
-	return tapped
+	return slices.Contains(s.TappedCalls(who), call)
+}
+
+// TappedCalls returns the calls of a user's accepted taps. The state knows a tap for as long as it keeps its idempotency
+// key, even if its message was edited, deleted or evicted.
+func (s *State) TappedCalls(who id.Identity) (calls []id.Event) {
+	user, _ := s.users.Get(who)
+	for _, post := range user.KeyedPosts {
+		if call, isTap := parseTapKey(post.ID); isTap {
+			calls = append(calls, call)
+		}
+	}
+	return calls
 }
 
 // isComingAfterCall reports whether the user's ComingText follows the call of a tap among the messages in memory.
@@ -133,7 +145,18 @@ func (s *State) isComingAfterCall(c Tap) bool {
 	return false
 }
 
-// tapKey returns the idempotency key of the tap for a call. Base 36 keeps it within users.MaxIdempotencyKey.
+const tapKeyPrefix = "tap "
+
+// tapKey returns the idempotency key of the tap for a call. It has the call's ID in 12 bytes.
 func tapKey(call id.Event) string {
-	return "tap " + strconv.FormatUint(uint64(call.Index), 36) + "-" + strconv.FormatUint(uint64(call.Sub), 36)
+	key := binary.BigEndian.AppendUint64([]byte(tapKeyPrefix), uint64(call.Index))
+	return string(binary.BigEndian.AppendUint32(key, call.Sub))
+}
+
+func parseTapKey(key string) (call id.Event, isTap bool) {
+	rest, isTap := strings.CutPrefix(key, tapKeyPrefix)
+	if !isTap || len(rest) != 12 {
+		return call, false
+	}
+	return id.Event{Index: id.Index(binary.BigEndian.Uint64([]byte(rest))), Sub: binary.BigEndian.Uint32([]byte(rest[8:]))}, true
 }

@@ -92,7 +92,7 @@ func (all mailboxes) of(key mailboxKey) *mailbox {
 // which stay unread longest. It drops one from the middle, and prefers one by the author who is filling the place.
 func (b *mailbox) add(place string, e entry) {
 	all := b.waiting[place]
-	i, known := slices.BinarySearchFunc(all, e, func(a, b entry) int { return a.id.Compare(b.id) })
+	i, known := findEntry(all, e.id)
 	if known || !b.pushed[e.id].IsZero() {
 		return
 	}
@@ -110,9 +110,10 @@ func (b *mailbox) add(place string, e entry) {
 
 // prune removes the messages that were read, tapped or have expired, and returns how many have expired.
 func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
+	tapped := st.TappedCalls(b.who)
 	for place, all := range b.waiting {
-		if b.isForCalls() {
-			all = afterLastTap(st, b.who, all)
+		for _, call := range tapped {
+			all = entriesAfter(all, call)
 		}
 		read := readPosition(st, b.who, place)
 		for len(all) > 0 && !all[0].id.After(read) {
@@ -130,15 +131,18 @@ func (b *mailbox) prune(st *fsm.State, now time.Time) (expired int64) {
 	return expired
 }
 
-// afterLastTap returns the calls of a place that are newer than all that a user has tapped. A tap shows that some node
-// has pushed its call, together with the older ones. It shows nothing about a newer call.
-func afterLastTap(st *fsm.State, who id.Identity, calls []entry) []entry {
-	for i, call := range slices.Backward(calls) {
-		if st.HasTapped(who, call.id) {
-			return calls[i+1:]
-		}
+// entriesAfter returns the entries that follow a tapped call, or all entries if that call is not among them. A tap shows
+// that some node has pushed its call, together with the older ones. It shows nothing about a newer call.
+func entriesAfter(all []entry, call id.Event) []entry {
+	if i, found := findEntry(all, call); found {
+		return all[i+1:]
 	}
-	return calls
+	return all
+}
+
+// findEntry returns the position of a message among the entries of a place, or where it would be inserted.
+func findEntry(all []entry, message id.Event) (i int, found bool) {
+	return slices.BinarySearchFunc(all, message, func(e entry, wanted id.Event) int { return e.id.Compare(wanted) })
 }
 
 // isDue reports whether a message is due and the user may get another push.

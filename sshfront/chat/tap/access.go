@@ -29,7 +29,7 @@ func isRefusal(err error) bool {
 
 // facts holds what a node has learned about the topic for taps.
 type facts struct {
-	subscribeFailure error // why the last subscription did not open; nil if it did
+	subscribeFailure error // why the last subscription did not open, or errSilent; nil once one works
 	isReadRefused    bool  // a subscription was refused, and none has opened since
 
 	awaitedTest, awaitedURL string // the text and address of the last test, until it comes back
@@ -77,11 +77,18 @@ func (a *access) update(change func(*facts)) {
 	}
 }
 
+// recordOpenSubscription ends every failure but silence, because a proxy that buffers lets the start of a long replay pass.
 func (a *access) recordOpenSubscription() {
 	a.update(func(f *facts) {
-		f.subscribeFailure = nil
 		f.isReadRefused = false
+		if !errors.Is(f.subscribeFailure, errSilent) {
+			f.subscribeFailure = nil
+		}
 	})
+}
+
+func (a *access) recordKeepalive() {
+	a.update(func(f *facts) { f.subscribeFailure = nil })
 }
 
 func (a *access) recordFailedSubscription(err error) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/time/rate"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -32,7 +31,7 @@ const (
 
 var (
 	errSilent   = errors.New("the stream is silent. A proxy must not buffer it")
-	errTestLost = errors.New("it has not come back. A proxy must not buffer the stream")
+	errTestLost = errors.New("it has not come back. A proxy must not buffer the stream. The node tests again within an hour, or at a restart")
 )
 
 // Server makes requests to the ntfy server.
@@ -111,15 +110,14 @@ func (l *Listener) Failure() (cause, closedTopic string) {
 func (l *Listener) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	r := &redeemer{cluster: l.config.Cluster, archive: l.config.Archive, logger: l.config.Logger, archiveWarnings: rate.Sometimes{Interval: time.Minute}}
-	running.Go(func() { r.run(ctx, l.tickets) })
+	running.Go(func() { newRedeemer(l.config).run(ctx, l.tickets) })
 	for ctx.Err() == nil {
 		if l.config.Server.IsCutOff() { // ntfy locks out an address that has many failed logins
 			sleep(ctx, time.Second)
 			continue
 		}
 		opened, err := l.listen(ctx)
-		if !opened && ctx.Err() == nil {
+		if ctx.Err() == nil && (!opened || errors.Is(err, errSilent)) {
 			l.access.recordFailedSubscription(err)
 		}
 		sleep(ctx, pauseAfter(err))
@@ -151,6 +149,8 @@ func (l *Listener) listen(ctx context.Context) (opened bool, err error) {
 			opened = true
 			l.access.recordOpenSubscription()
 			testing.Go(func() { l.keepTesting(ctx) })
+		case e.Kind == "keepalive":
+			l.access.recordKeepalive()
 		case e.Kind == "message":
 			l.receive(ctx, e.Message)
 		}
@@ -190,9 +190,7 @@ func (l *Listener) keepTesting(ctx context.Context) {
 			l.nextTest = time.Now().Add(testInterval)
 			sleep(ctx, answerTimeout)
 		}
-		if ctx.Err() == nil {
-			l.access.recordEndOfTest(cmp.Or(err, errTestLost))
-		}
+		l.access.recordEndOfTest(cmp.Or(err, errTestLost))
 	}
 }
 

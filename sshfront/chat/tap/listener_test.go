@@ -40,11 +40,16 @@ func (f *fixture) assertFailure(cause string) {
 
 func silentStream(context.Context) io.Reader { return strings.NewReader("") }
 
+func openThenSilentStream(context.Context) io.Reader {
+	return strings.NewReader(`{"event":"open"}` + "\n")
+}
+
 const (
 	subscribeStatus = "subscribing: the answer is HTTP "
 	postStatus      = "posting a test without a login: the answer is HTTP "
 	silence         = "subscribing: the stream is silent. A proxy must not buffer it"
-	lostTest        = "posting a test without a login: it has not come back. A proxy must not buffer the stream"
+	lostTest        = "posting a test without a login: it has not come back. A proxy must not buffer the stream. " +
+		"The node tests again within an hour, or at a restart"
 )
 
 func TestTopicIsNamedAfterTokenOrElseCluster(t *testing.T) {
@@ -71,7 +76,7 @@ func TestButtonAppearsOnlyWhenTestHasComeBack(t *testing.T) {
 		"reading denied": {rules{readStatus: http.StatusForbidden}, subscribeStatus + "403", time.Minute},
 		"too many":       {rules{readStatus: http.StatusTooManyRequests}, subscribeStatus + "429", time.Minute},
 		"writing denied": {rules{writeStatus: http.StatusForbidden}, postStatus + "403", time.Minute},
-		"buffered":       {rules{stream: silentStream}, silence, 15 * time.Second},
+		"buffered":       {rules{stream: silentStream}, silence, time.Minute},
 		"test lost":      {rules{holdsBack: true}, lostTest, time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,6 +104,8 @@ func TestButtonStaysUntilNtfyRefusesTopicAndEveryFailureIsReported(t *testing.T)
 		}{
 			{rules{}, time.Second, "", true},
 			{rules{stream: silentStream}, time.Minute, silence, true},
+			{rules{}, time.Minute, "", true},
+			{rules{stream: openThenSilentStream}, 2 * time.Minute, silence, true},
 			{rules{readStatus: http.StatusBadGateway}, time.Minute, subscribeStatus + "502", true},
 			{rules{readStatus: http.StatusTooManyRequests}, time.Minute, subscribeStatus + "429", true},
 			{rules{readStatus: http.StatusForbidden}, time.Minute, subscribeStatus + "403", false},
@@ -119,6 +126,14 @@ func TestButtonStaysUntilNtfyRefusesTopicAndEveryFailureIsReported(t *testing.T)
 			f.AssertEqual("has a button", f.hasButton(), c.hasButton)
 		}
 	})
+}
+
+func TestLostTestIsReportedIfStreamEndsBeforeItIsDue(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.ntfy.breakStreams()
+		f.Wait(time.Minute)
+		f.assertFailure(lostTest)
+	}, startingWith(rules{holdsBack: true}))
 }
 
 func TestButtonAvoidsFirebaseWhereNtfyRefusesUnifiedPush(t *testing.T) {
@@ -163,10 +178,9 @@ func (t trickle) Read(p []byte) (int, error) {
 }
 
 func TestTapArrivesAfterStreamHasStalled(t *testing.T) {
-	open := func() io.Reader { return strings.NewReader(`{"event":"open"}` + "\n") }
 	for name, stream := range map[string]func(context.Context) io.Reader{
-		"silent":       func(context.Context) io.Reader { return open() },
-		"endless line": func(ctx context.Context) io.Reader { return io.MultiReader(open(), trickle{ctx}) },
+		"silent":       openThenSilentStream,
+		"endless line": func(ctx context.Context) io.Reader { return io.MultiReader(openThenSilentStream(ctx), trickle{ctx}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {

@@ -23,6 +23,10 @@ const (
 	maxBatch   = 256
 	retryPause = time.Second
 
+	// A phone gets at most two pushes of calls a minute. A user who signs other tickets must not fill the log faster.
+	tapInterval = time.Minute / (2 * MaxCalls)
+	tapBurst    = 60
+
 	// Checking a batch tries every push topic, and may read the archive. A pause after each batch keeps that to about a
 	// fifth of a core.
 	batchPauseFactor = 4
@@ -36,7 +40,15 @@ type redeemer struct {
 	archive chathistory.Archive
 	logger  hclog.Logger
 
+	limiters        map[id.Identity]*rate.Limiter
 	archiveWarnings rate.Sometimes
+}
+
+func newRedeemer(c Config) *redeemer {
+	return &redeemer{
+		cluster: c.Cluster, archive: c.Archive, logger: c.Logger,
+		limiters: map[id.Identity]*rate.Limiter{}, archiveWarnings: rate.Sometimes{Interval: time.Minute},
+	}
 }
 
 // signedTicket is a ticket with the user whose push topic has signed it.
@@ -97,7 +109,7 @@ func (r *redeemer) findSigners(ctx context.Context, batch map[ticket]bool) (sign
 	return signed
 }
 
-// findTaps returns the commands that are valid and new. A ticket that is repeated or refused causes no log entry.
+// findTaps returns the commands that are valid, new to the state, and within their user's rate limit.
 func (r *redeemer) findTaps(ctx context.Context, signed []signedTicket) (taps []fsm.Tap) {
 	var missing chathistory.Missing
 	for _, t := range signed {
@@ -112,7 +124,7 @@ func (r *redeemer) findTaps(ctx context.Context, signed []signedTicket) (taps []
 		rows, unread := reader.SkipArchiveIfUnavailable(missing).Get(refs...)
 		missing.Add(unread)
 		for _, row := range rows {
-			if c, isNew := r.tapFor(t.user, row); isNew {
+			if c, isNew := r.tapFor(t.user, row); isNew && r.admit(c.Who) {
 				taps = append(taps, c)
 			}
 		}
@@ -136,6 +148,14 @@ func (r *redeemer) tapFor(user profile.Row, row archival.Row) (c fsm.Tap, isNew 
 		rule = mention.NewRuleForOwner(r.cluster.View, st, user.ID)
 	})
 	return c, isNew && rule.Classify(row.Place, &row.Message) == mention.ForUser
+}
+
+// admit applies a user's rate limit to one tap.
+func (r *redeemer) admit(who id.Identity) bool {
+	if r.limiters[who] == nil {
+		r.limiters[who] = rate.NewLimiter(rate.Every(tapInterval), tapBurst)
+	}
+	return r.limiters[who].Allow()
 }
 
 // propose returns when each tap has an answer, or ctx ends. A refusal is an answer too.

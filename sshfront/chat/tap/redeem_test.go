@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -116,6 +117,26 @@ func TestTapWaitsForNodeToCatchUp(t *testing.T) {
 		f.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		f.WaitIdle()
 		f.assertComing("carol #ops")
+	})
+}
+
+// The state remembers 64 taps of a user, so it takes each of these tickets for new.
+func TestUserWhoSignsTicketsInLoopCannotFillLog(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.subscribe("carol")
+		var calls []id.Event
+		for range 70 {
+			calls = append(calls, f.call("#ops", "outage"))
+		}
+		before := f.applied()
+		for _, call := range slices.Repeat(calls, 3) {
+			f.ntfy.post(mint("alice", call))
+			f.Wait(25 * time.Millisecond)
+		}
+		f.AssertEqual("entries", f.applied()-before, id.Index(60))
+		f.ntfy.post(mint("carol", calls[0]))
+		f.WaitIdle()
+		f.assertComing("alice #ops", "carol #ops")
 	})
 }
 
