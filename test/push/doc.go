@@ -53,6 +53,7 @@
 // once its failed requests no longer count against it. The law has these exceptions:
 //
 //   - A ticket is given up 15 minutes after it was posted to ntfy.
+//   - A node takes 60 taps of one user at once, and then 10 a minute. The runs stay below that.
 //   - A ticket adds no message if a tap of its user already follows the call.
 //   - A ticket that was refused may be posted later, when its user has the right again, because each new subscription
 //     repeats the last 15 minutes.
