@@ -117,7 +117,7 @@ func (s *State) nickOfAbsent(who id.Identity) (best lease.Ownership, found bool)
 	return best, found
 }
 
-// HasTapped reports whether TappedCalls has a call.
+// HasTapped reports whether the state remembers a tap of a user for exactly this call.
 func (s *State) HasTapped(who id.Identity, call id.Event) bool {
 	return slices.Contains(s.TappedCalls(who), call)
 }

@@ -123,6 +123,9 @@ func checkTopicIsOpenedAndShut(t *testing.T) {
 		status = c.mustAdmin(t, "n2", "status").Out
 		return strings.Contains(status, "n1, n2, n3 "+noButton)
 	})
+	if out := c.mustAdmin(t, "n2", "status", "--json").Out; !strings.Contains(out, "subscribing: the answer is HTTP 403") {
+		t.Errorf("the JSON lacks the cause: %s", out)
+	}
 	rig.Eventually(t, waitTimeout, "the cluster is not degraded", func() bool { return c.runAdmin(t, "n2", "status", "--strict").Exit == exitOK })
 	c.call("n1")
 	if push := awaitCall(t, c.phones["bob"]); len(push.Actions) > 0 || strings.Contains(push.Message, tapCallText) {

@@ -20,7 +20,7 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 		var version atomic.Int64
 		for _, n := range []*Node{n1, n2, n4} {
 			n.ReportPush(func() cluster.PushReport {
-				return cluster.PushReport{State: n.Name, Cause: fmt.Sprint(version.Load()), ClosedTopic: "t"}
+				return cluster.PushReport{State: n.Name, Cause: fmt.Sprint(version.Load()), TapFailure: "f", ClosedTopic: "t"}
 			})
 		}
 		expect := func(n *Node, want string) {
@@ -31,7 +31,7 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 		}
 		synctest.Sleep(6 * time.Second)
 		for _, n := range c.Nodes {
-			expect(n, "map[n1:{n1 0 t} n2:{n2 0 t} n3:{  }]")
+			expect(n, "map[n1:{n1 0 f t} n2:{n2 0 f t} n3:{   }]")
 		}
 		if got := n1.Status(t.Context()).Nodes[3].Push; got.State != "n4" {
 			t.Errorf("the status has %+v for the non-voter", got)
@@ -41,12 +41,12 @@ func TestNodesCarryPushReportsOfVotersInMajority(t *testing.T) {
 			v := version.Add(1)
 			n3.RefreshReports()
 			synctest.Sleep(1100 * time.Millisecond)
-			expect(n3, fmt.Sprintf("map[n1:{n1 %d t} n2:{n2 %[1]d t} n3:{  }]", v))
+			expect(n3, fmt.Sprintf("map[n1:{n1 %d f t} n2:{n2 %[1]d f t} n3:{   }]", v))
 		}
 
 		c.Isolate(n2)
 		synctest.Sleep(time.Minute)
-		expect(n3, "map[n1:{n1 5 t} n3:{  }]")
+		expect(n3, "map[n1:{n1 5 f t} n3:{   }]")
 		expect(n2, "map[]")
 	})
 }
