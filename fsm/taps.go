@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -147,16 +146,19 @@ func (s *State) isComingAfterCall(c Tap) bool {
 
 const tapKeyPrefix = "tap "
 
-// tapKey returns the idempotency key of the tap for a call. It has the call's ID in 12 bytes.
+// tapKey returns the idempotency key of the tap for a call.
 func tapKey(call id.Event) string {
-	key := binary.BigEndian.AppendUint64([]byte(tapKeyPrefix), uint64(call.Index))
-	return string(binary.BigEndian.AppendUint32(key, call.Sub))
+	e := wire.NewEncoder([]byte(tapKeyPrefix))
+	call.Serialize(e.Coder())
+	return string(e.Bytes())
 }
 
 func parseTapKey(key string) (call id.Event, isTap bool) {
 	rest, isTap := strings.CutPrefix(key, tapKeyPrefix)
-	if !isTap || len(rest) != 12 {
+	if !isTap {
 		return call, false
 	}
-	return id.Event{Index: id.Index(binary.BigEndian.Uint64([]byte(rest))), Sub: binary.BigEndian.Uint32([]byte(rest[8:]))}, true
+	d := wire.NewDecoder([]byte(rest))
+	call.Serialize(d.Coder())
+	return call, d.Done() == nil
 }
