@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"regexp"
@@ -13,19 +12,20 @@ import (
 	"sync"
 	"testing"
 
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
 
 // pushServer stands in for an ntfy server. It records the pushes, and relays what is posted to a topic for taps.
 type pushServer struct {
-	url    string
-	cutOff sync.Map // has the Authorization headers that get status 503
+	url      string
+	routes   *http.ServeMux
+	cutOff   sync.Map // has the Authorization headers that get status 503
+	answered sync.Map // has the paths of the requests that were answered
 
 	mu     sync.Mutex
 	pushes []pushRequest
-	posts  map[string][]string // the messages of each topic for taps
-	posted chan struct{}       // closed and replaced after each of those messages
 }
 
 type pushRequest struct {
@@ -54,7 +54,8 @@ func startPushServer(t *testing.T, addr string) *pushServer {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
 	must(t, err)
-	p := &pushServer{url: "http://" + addr, posts: map[string][]string{}, posted: make(chan struct{})}
+	p := &pushServer{url: "http://" + addr, routes: fakentfy.NewRelay()}
+	p.routes.HandleFunc("POST /{$}", p.servePush)
 	server := &http.Server{Handler: p}
 	var serving sync.WaitGroup
 	serving.Go(func() { server.Serve(l) })
@@ -70,12 +71,8 @@ func (p *pushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "cut off", http.StatusServiceUnavailable)
 		return
 	}
-	routes := http.NewServeMux()
-	routes.HandleFunc("GET /v1/account", func(http.ResponseWriter, *http.Request) {})
-	routes.HandleFunc("POST /{$}", p.servePush)
-	routes.HandleFunc("POST /{topic}", p.servePost)
-	routes.HandleFunc("GET /{topic}/json", p.serveSubscription)
-	routes.ServeHTTP(w, r)
+	p.routes.ServeHTTP(w, r)
+	p.answered.Store(r.URL.Path, true)
 }
 
 func (p *pushServer) servePush(w http.ResponseWriter, r *http.Request) {
@@ -91,54 +88,13 @@ func (p *pushServer) servePush(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"id":"standin00001","time":1,"event":"message","topic":%q}`, push.Topic)
 }
 
-func (p *pushServer) servePost(w http.ResponseWriter, r *http.Request) {
-	text, err := io.ReadAll(r.Body)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	topic := r.PathValue("topic")
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.posts[topic] = append(p.posts[topic], string(text))
-	close(p.posted)
-	p.posted = make(chan struct{})
-}
-
-// serveSubscription streams all messages of a topic, from its first. It sends no keepalives, so a node subscribes again
-// after a long silence.
-func (p *pushServer) serveSubscription(w http.ResponseWriter, r *http.Request) {
-	stream := json.NewEncoder(w)
-	stream.Encode(map[string]string{"event": "open"})
-	for sent := 0; ; {
-		posts, posted := p.postsTo(r.PathValue("topic"))
-		for _, text := range posts[sent:] {
-			stream.Encode(map[string]string{"event": "message", "message": text})
-		}
-		sent = len(posts)
-		http.NewResponseController(w).Flush()
-		select {
-		case <-posted:
-		case <-r.Context().Done():
-			return
-		}
-	}
-}
-
-// postsTo returns the messages of a topic for taps, and a channel that is closed when there may be more.
-func (p *pushServer) postsTo(topic string) ([]string, <-chan struct{}) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.posts[topic], p.posted
-}
-
 // awaitTestPost waits until a node with the token has tested its topic for taps.
 func (p *pushServer) awaitTestPost(t *testing.T, token string) {
 	t.Helper()
 	topic := fmt.Sprintf("answers-%.16x", sha256.Sum256([]byte(token)))
 	rig.Eventually(t, waitTimeout, "the topic "+topic+" gets a test", func() bool {
-		posts, _ := p.postsTo(topic)
-		return len(posts) > 0
+		_, isTested := p.answered.Load("/" + topic)
+		return isTested
 	})
 }
 

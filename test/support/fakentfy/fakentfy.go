@@ -38,14 +38,20 @@ func (s *Server) Close() {
 	s.server.Close()
 }
 
-// Handler returns the stand-in's handler. It calls onPush with the body of each push, and accepts the push when onPush
-// returns. The context ends when the node gives up.
-func Handler(onPush func(ctx context.Context, body []byte)) http.Handler {
+// NewRelay returns a handler for all requests but pushes. The caller can add those under the pattern "POST /{$}".
+func NewRelay() *http.ServeMux {
 	all := &topics{posted: make(chan struct{})}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/account", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /{topic}/json", all.subscribe)
 	mux.HandleFunc("POST /{topic}", all.publish)
+	return mux
+}
+
+// Handler returns the stand-in's handler. It calls onPush with the body of each push, and accepts the push when onPush
+// returns. The context ends when the node gives up.
+func Handler(onPush func(ctx context.Context, body []byte)) http.Handler {
+	mux := NewRelay()
 	mux.HandleFunc("POST /{$}", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // net/http detects the client's timeout only after the body is read
 		onPush(r.Context(), body)
