@@ -64,7 +64,7 @@ func (s situation) of(node string) voter {
 	return voter{}
 }
 
-// replica is what a node knows.
+// replica holds a node's applied index, and whether it serves.
 type replica struct {
 	serves  bool
 	applied id.Index

@@ -32,7 +32,7 @@ type topic struct {
 	verdicts map[int]timeline[verdict] // by process
 }
 
-// verdict is what a process has last learned about the topic. It is empty at first.
+// verdict is the result of a process's last test of the topic, or its last refusal. It is empty at first.
 type verdict string
 
 const (
