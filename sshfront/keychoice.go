@@ -156,7 +156,9 @@ const (
 	rankNewPostQuantum
 	rankRemoved
 	rankAdmitted
-	rankTeamMember // does not depend on the requested nickname
+	// rankTeamMember is the key of a team member or an operator, who gets in whatever their local user name is. It does
+	// not end the choice, because a job's own key may follow it.
+	rankTeamMember
 	rankMayUseNickname
 )
 
@@ -165,9 +167,10 @@ func (k *keySelector) rank(user string, c credential) keyRank {
 	return fsm.Query(k.view, func(st *fsm.State) keyRank {
 		who, valid := st.Keys().Who(c.key)
 		_, hasLoggedIn := st.Users().Get(who)
-		isAdmitted, ofTeam := chat.MayLogInAs(st, c.key, anyNickname), isTeamKey(st, c.key)
+		isAdmitted := chat.MayLogInAs(st, c.key, anyNickname)
+		ofTeam := isTeamKey(st, c.key) || (isAdmitted && st.IsOperator(who))
 		switch {
-		case isAdmitted && c.postQuantum && !hasLoggedIn && !ofTeam && !st.IsOperator(who):
+		case isAdmitted && c.postQuantum && !hasLoggedIn && !ofTeam:
 			return rankNewPostQuantum
 		case chat.MayLogInAs(st, c.key, user):
 			return rankMayUseNickname

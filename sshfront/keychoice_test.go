@@ -86,7 +86,8 @@ func TestServerSelectsAgentKeyThatOwnsNickname(t *testing.T) {
 		{openSSH, "a b", []string{"k1", "alice"}, "k1"},    // the nickname is invalid
 		{openSSH, "alice", []string{"root", "k1"}, "root"}, // an operator's key is accepted for any nickname
 		{openSSH, "alice", []string{"k1", "root"}, "root"},
-		{other, "alice", []string{"k1", "alice"}, "k1"}, // an unknown client might abort after a partial success
+		{openSSH, "alice", []string{"root", "alice"}, "alice"}, // but it does not displace the nickname's owner
+		{other, "alice", []string{"k1", "alice"}, "k1"},        // an unknown client might abort after a partial success
 	} {
 		if got, err := logInWithKeys(h, c.version, c.user, c.keys...); err != nil || got != testkey.ID(c.want) {
 			t.Errorf("%s of %v with %s: %s, %v; want %s", c.user, c.keys, c.version, got, err, c.want)
@@ -204,8 +205,9 @@ func TestNewPostQuantumKeyDoesNotDisplaceOlderKey(t *testing.T) {
 		expect("alice", user, "certified", "alice")
 		expect("alice", user, "new", "newer", "alice")
 		expect("new", user, "new")
-		expect("operator", user, "operator", "alice")
 	}
+	expect("operator", "free", "operator", "alice")
+	expect("operator", "bob", "operator", "alice")
 	expect("used", "free", "used", "alice")
 	expect("used", "free", "new", "used")
 
@@ -226,6 +228,7 @@ func TestNewPostQuantumKeyDoesNotDisplaceOlderKey(t *testing.T) {
 	expect("new", "free", "newer", "new")
 	expect("new", "free", "stranger", "new")
 	expect("stranger", "bob", "stranger", "alice") // as for a job whose key is no longer listed
+	expect("operator", "bob", "stranger", "operator")
 }
 
 // registerByCertificate creates a certificate for a user's key and claims the user's nickname under the certificate's

@@ -142,13 +142,11 @@ func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 
 func nickWithKey(name string, who id.Identity) string { return name + " (" + id.Short(who) + ")" }
 
-// MayLogInAs reports whether a key may log in under an SSH user name. An operator's key may use any name, because
-// operators must be able to administer the cluster whatever their local user name is. It ignores bans, so that a
-// banned user sees the ban instead of logging in with another key.
+// MayLogInAs reports whether a key is admitted, and no other user owns the nickname in an SSH user name. It ignores
+// bans, so that a banned user sees the ban instead of logging in with another key.
 func MayLogInAs(st *fsm.State, key id.Fingerprint, user string) bool {
 	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
 	who, admitted := st.Keys().Who(key)
-	operator := st.IsOperator(who)
 	admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
-	return admitted && (operator || err != nil || !IsOwnedByOther(st, who, lease.Nick(name)))
+	return admitted && (err != nil || !IsOwnedByOther(st, who, lease.Nick(name)))
 }

@@ -20,10 +20,10 @@
 //
 // # Sessions and nicknames
 //
-// A command uses the SSH login name if the user owns that nickname. Otherwise it uses their team nickname, or another
-// nickname that they own. Its session keeps the nickname from expiring. A suspended client loses its session after 9
-// seconds by default, and continues on a new session. The command mentions omits the user's own messages, so that a
-// script never answers itself.
+// host.Client.LoginNick chooses a command's nickname, and refuses a job that has a person's key. Only admin is exempt.
+// A command's session keeps the nickname from expiring. A suspended client loses its session after 9 seconds by
+// default, and continues on a new session. The command mentions omits the user's own messages, so that a script never
+// answers itself.
 //
 // # Piped text
 //

@@ -10,6 +10,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/words"
@@ -86,6 +87,11 @@ func Run(ctx context.Context, ch Channel, line string) int {
 	if reason := c.Client.NotAdmitted(); reason != "" {
 		return c.rejectClient(reason)
 	}
+	if !isAdminCommand(line) { // An operator's local user name may be that of a bot.
+		if _, refusal := c.Client.LoginNick(clientkind.Command, ""); refusal != nil {
+			return c.refuse("%s", refusal.In(c.Client.Lang()))
+		}
+	}
 	defer context.AfterFunc(c.Server, func() { c.Cancel(errStopping) })()
 	who := c.Client.Identity()
 	c.Go(func() {
@@ -103,10 +109,15 @@ func Run(ctx context.Context, ch Channel, line string) int {
 // awaitCatchUp waits until the node can admit or refuse the client. An operator's admin command does not wait, so that
 // `admin status` can tell why a node does not catch up.
 func (c command) awaitCatchUp(line string) error {
-	if name, _, _ := words.Cut(line); name == "admin" && c.Client.NotAdmitted() == "" && c.isOperator() {
+	if isAdminCommand(line) && c.Client.NotAdmitted() == "" && c.isOperator() {
 		return nil
 	}
 	return c.Client.AwaitCatchUp(c.ctx, c.Server)
+}
+
+func isAdminCommand(line string) bool {
+	name, _, _ := words.Cut(line)
+	return name == "admin"
 }
 
 func (c command) isOperator() (operator bool) {
@@ -117,7 +128,7 @@ func (c command) isOperator() (operator bool) {
 // chooseLang sets the language of help texts and errors. Data and all admin output are always in English. A script
 // that parses errors can force English with the C locale or with --json, regardless of the user's preference.
 func (c command) chooseLang(line string) {
-	if name, _, _ := words.Cut(line); name == "admin" || lang.Portable(c.Env) {
+	if isAdminCommand(line) || lang.Portable(c.Env) {
 		return
 	}
 	own := ""

@@ -35,6 +35,9 @@ as_drill -n "$caller" rollcall --wait 15m lobby "$id" || status=1
 exit $status
 `
 
+// releasedDrillBlock is the part of ~/.ssh/config that selects the key of releasedDrill.
+const releasedDrillBlock = "Match user drill\n  IdentityFile ~/.ssh/drill\n  IdentitiesOnly yes\n"
+
 // TestDrillOfManualWithNtfy runs the drill of docs/install.md once to success, and once for each cause of a failure. The
 // runs share a cluster and depend on their order.
 func TestDrillOfManualWithNtfy(t *testing.T) {
@@ -77,6 +80,7 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 
 	t.Log("All answer the drill of the previous release.")
 	d.resetTestPushLimits()
+	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("chat3", "cat .ssh/config").Out+releasedDrillBlock)
 	run = d.startDrill(releasedDrill)
 	d.answerDrill(run, 3, everybody)
 	d.checkDrillResult(run, exitOK, `^12 of 12 have answered`)
@@ -112,9 +116,6 @@ func (d outageDay) resetTestPushLimits() {
 func (d outageDay) setUpDrill() (script string) {
 	d.installCard("chat3")
 	section := installSection(d.T, "Hold a drill")
-	_, block, _ := strings.Cut(section, "Match user drill\n")
-	block, _, _ = strings.Cut(block, "```")
-	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("chat3", "cat .ssh/config").Out+"Match user drill\n"+block)
 	d.mustRun("chat3", mustFindInOutput(d.T, section, "ssh-keygen [^`]+"))
 	key := d.mustRun("chat3", "cat .ssh/drill.pub").Out
 	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")

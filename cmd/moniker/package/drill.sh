@@ -4,12 +4,13 @@
 #
 #   sh drill.sh NODE...
 #
-# It needs jq, and logs in as the user drill. "Hold a drill" in install.md sets that user up.
-: "${1:?name the nodes, such as chat1 chat2 chat3}"
+# It needs jq, and logs in as the user drill with the key ~/.ssh/drill. "Hold a drill" in install.md sets that user up.
+: "${1:?name the nodes, such as moniker-chat1 moniker-chat2 moniker-chat3}"
 status=0
 caller=
 
-as_drill() { ssh -T -o ConnectTimeout=10 -l drill "$@"; }
+# An agent would offer its own keys first, and may ask for a touch.
+as_drill() { ssh -T -o ConnectTimeout=10 -o IdentityAgent=none -i "$HOME/.ssh/drill" -l drill "$@"; }
 
 # Any node may be the one that pushes on the day of an outage.
 for node; do

@@ -11,7 +11,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
@@ -269,8 +268,13 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 
 // TurnedAway records in the statistics and the log that an admission rule rejected the client.
 func (c *Client) TurnedAway() {
+	v := c.currentAdmission()
+	c.turnAway(v.rejectionReason())
+}
+
+func (c *Client) turnAway(reason string) {
 	c.host.counts.rejected.Add(1)
-	c.LogTurnedAway()
+	c.Log("turned away", reason)
 }
 
 // LogTurnedAway logs which admission rule rejected the client.
@@ -282,51 +286,4 @@ func (c *Client) LogTurnedAway() {
 // Log writes a rate-limited log line about a refusal that the client can trigger at will.
 func (c *Client) Log(what, reason string) {
 	c.host.LogSeldom(hclog.Info, what, reason, "from", c.addr, "key", c.key)
-}
-
-// LoginNick returns the nickname to claim when the client logs in with the requested name. A team member who does not
-// own the requested nickname gets their team nickname instead. The requested name is often unintended, because SSH
-// clients send the local user name by default.
-func (c *Client) LoginNick(requested string) string {
-	c.host.View(func(st *fsm.State) {
-		team, ofTeam := st.TeamNick(c.who)
-		if !ofTeam {
-			return
-		}
-		if n, _ := chat.ParseNickToClaim(st, c.who, requested); n.Key == team.Key || st.Lease().Row(n.Key).Owner != c.who {
-			requested = team.Display
-		}
-	})
-	return requested
-}
-
-// DefaultNick returns the nickname for a session that does not request one. Among the nicknames that the user owns,
-// it prefers the SSH user name, then the team nickname, then a nickname with a live session, then any other. A user
-// who owns no nickname gets the SSH user name, or their previous nickname if the SSH user name is invalid or belongs
-// to another user.
-func (c *Client) DefaultNick() (name lease.Nick) {
-	user := c.LoginNick(c.user)
-	c.host.View(func(st *fsm.State) {
-		requested, _ := chat.ParseNickToClaim(st, c.who, user)
-		for _, key := range st.Lease().Owned(c.who) {
-			switch n := st.Lease().Nick(key); {
-			case key == requested.Key:
-				name = n.Nick
-				return
-			case isFallbackNick(key):
-			case name.Key == "" || len(n.Live) > 0:
-				name = n.Nick
-			}
-		}
-		if name.Key != "" {
-			return
-		}
-		p, _ := st.Users().Get(c.who)
-		name = requested
-		if last, err := chat.ParseNickToClaim(st, c.who, p.Nick); err == nil && !isFallbackNick(last.Key) &&
-			(requested.Key == "" || chat.IsOwnedByOther(st, c.who, requested)) {
-			name = last
-		}
-	})
-	return name
 }

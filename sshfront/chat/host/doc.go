@@ -15,6 +15,7 @@
 //
 //	client.AwaitCatchUp(ctx, server)               wait until the state is recent enough
 //	reason := client.NotAdmitted()                 check admission
+//	name, refusal := client.LoginNick(kind, "")    choose the nickname
 //	user := client.NewAttachment(kind, wake, wake) open a local seat; nothing is proposed yet
 //	defer user.Close(how, reason, timeout)
 //	user.Login(ctx, name)                          claim a nickname, which starts the session
@@ -40,6 +41,7 @@
 //	host.go         the configuration and counters that all clients of a node share
 //	log.go          rate-limits log lines that any client can trigger
 //	client.go       a client's identity and admission; networks.go matches banned networks
+//	loginnick.go    the nickname of a login, and the refusal of a job that has a person's key
 //	attachment.go   a client's session in the cluster: its seat, nickname and commands
 //	audit.go        records that a cluster operator enters a private room
 //	program.go      login, retries and session checks for exec commands and bots

@@ -30,7 +30,7 @@ const typeAheadTimeout = 500 * time.Millisecond
 
 var keptForLater = lang.New("What you typed before the question was not taken as a nickname. It will be in your prompt.")
 
-// loginFlow claims a nickname for the session, at login and on /nick. A login runs through start, claimTypedNick,
+// loginFlow claims a nickname for the session, at login and on /nick. A login runs through start, claimLoginNick,
 // claimNick and handleClaimResult. If the claim is refused, the user is prompted for another nickname.
 type loginFlow struct {
 	*base
@@ -116,13 +116,20 @@ func (l *loginFlow) claimTypedNick(typed string) {
 
 // reclaimNick claims the nickname that the session held before its absence. If the user's team nickname has changed
 // in the meantime, it claims the new one.
-func (l *loginFlow) reclaimNick() {
-	oldNick := l.absence.name
-	if name := l.client.LoginNick(oldNick.Display); name != oldNick.Display {
+func (l *loginFlow) reclaimNick() { l.claimLoginNick(l.absence.name) }
+
+// claimLoginNick claims the nickname that the host chooses for this login, or ends the session if the host refuses it.
+// held is the nickname that the session had before, or zero.
+func (l *loginFlow) claimLoginNick(held lease.Nick) {
+	switch name, refusal := l.client.LoginNick(l.kind, held.Display); {
+	case refusal != nil:
+		l.screen.ShowRefusal(refusal.In(l.screen.Prefs.Lang))
+		l.lifecycle.finish(endByCluster)
+	case held.Key != "" && name == held.Display:
+		l.claimNick(held)
+	default:
 		l.claimTypedNick(name)
-		return
 	}
-	l.claimNick(oldNick)
 }
 
 // claimNick proposes a claim of nickname n. No other command is sent until the result arrives.

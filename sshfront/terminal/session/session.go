@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
@@ -182,7 +183,7 @@ func (s *Session) startLogin() {
 	case isCode:
 		s.codes.redeemAtLogin(code)
 	default:
-		s.login.claimTypedNick(s.base.client.LoginNick(s.base.client.User()))
+		s.login.claimLoginNick(lease.Nick{})
 	}
 }
 

@@ -161,6 +161,7 @@ func TestBotMayRetryIfLaggingNodeDidNotKnowItsKey(t *testing.T) {
 func TestOperatorReachesAdminOnStartingNode(t *testing.T) {
 	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
 		s.ApplyAdmin(fsm.AddOperator{Identity: testkey.ID("alice")})
+		s.User = "bob" // her local user name
 		s.Starting.Store(true)
 		v := s.RunCommand("admin watch")
 		s.Wait(2 * s.Srv.Limits.Commit)

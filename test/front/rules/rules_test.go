@@ -113,6 +113,17 @@ var rules = []rule{
 	{"certificate/revoked key is refused", anyInterface, certifiedKeyRevoked.checkNewClientIsRefused},
 	{"certificate/revoked key is stopped", withAbilities(fronttest.StaysOpen), certifiedKeyRevoked.checkRunningClientIsStopped},
 
+	{"admission/job with a person's key", isJob, jobOnPublicServer.checkNewClientIsRefused},
+	{"admission/job with an operator's key", isJob, jobOfOperator.checkNewClientIsRefused},
+	{"admission/unlisted bot with a member's key", isBot, unlistedBot.checkNewClientIsRefused},
+	{"admission/unmarked bot with a member's key", isBot, unmarkedBot.checkNewClientIsRefused},
+	{"admission/member who has run a bot", isBot, checkOwnBotMarkDoesNotExposeMemberWithPush},
+	{"admission/program under its user's nickname", isJob, checkMemberRunsProgramUnderOwnNickname},
+	{"admission/new bot on a public server", isBot, checkNewBotLogsInOnPublicServer},
+	{"admission/bot under a free nickname", isBot, checkBotLogsInUnderAnyFreeNickname},
+	{"admission/operator under a bot's name", withAbilities(fronttest.ForOperators), checkOperatorRunsAdminUnderNameOfBot},
+	{"team/person under a bot's name", withAbilities(fronttest.HasHuman | fronttest.CanPost), checkPersonLogsInUnderNameOfBot},
+
 	{"team/name at the login", withoutAbilities(fronttest.OnlyPosts|fronttest.IsBotRequest, fronttest.CanPost), checkLoginUsesTeamNickname},
 	{"team/reader without access", withoutAbilities(fronttest.OnlyPosts, fronttest.CanPost), checkSenderIsWarnedIfRecipientHasNoAccess},
 	{"team/whois", func(w fronttest.Interface) bool {

@@ -108,18 +108,13 @@ func checkLoginUsesTeamNickname(s *fronttest.Fixture) {
 	s.ApplyAdmin(fronttest.TeamCommands("alice")...)
 	s.ApplyAdmin(fsm.ReserveNick{Nick: fake.Name("ace"), Owner: testkey.ID("alice")})
 	names := map[string]string{"bob": "alice", "no nickname": "alice", "ubuntu": "alice", "ace": "ace"}
-	if strings.HasPrefix(s.Interface.Name, "bot") && !s.Interface.HasAbilities(fronttest.HasHuman) {
+	if isBot(s.Interface) {
+		s.ApplyAsUser("alice", fsm.SetBot{Bot: true})
 		names["ubuntu"] = "ubuntu"
 	}
 	for user, want := range names {
 		s.User = user
-		s.PrepareClient(s.Interface, "ops").Do(fronttest.CanPost, "from "+user)
-		all := s.InMemoryMessages("ops")
-		if len(all) == 0 {
-			s.Fatalf("%s has said nothing", user)
-		}
-		last := all[len(all)-1]
-		s.AssertEqual("the last message", last.Nick+" "+last.Text, want+" from "+user)
+		assertPostsAs(s, want)
 	}
 }
 
