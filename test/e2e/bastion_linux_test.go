@@ -14,10 +14,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-const (
-	sshdPath          = "/usr/sbin/sshd"
-	bastionPassphrase = "open sesame"
-)
+const bastionPassphrase = "open sesame"
 
 // bastion is an sshd on loopback that allows only port forwarding. It accepts two keys, "plain" and the
 // passphrase-protected "locked".
@@ -28,12 +25,8 @@ type bastion struct {
 
 func startBastion(t *testing.T) *bastion {
 	t.Helper()
-	rig.RequireTools(t, sshdPath, "pgrep")
-	if os.Geteuid() == 0 { // An sshd that runs as root needs this directory for privilege separation.
-		if err := os.MkdirAll("/run/sshd", 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	requireSSHD(t)
+	rig.RequireTools(t, "pgrep")
 	dir := rig.SocketDir(t)
 	b, address := &bastion{dir: dir}, ports.FreeAddr(t)
 	_, b.port, _ = net.SplitHostPort(address)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,6 +32,7 @@ type namedHost struct {
 	demo       *demoCluster // stops the processes when the test ends
 	machine    *machine
 	name, home string
+	variables  []string // NAME=VALUE for each of its commands
 }
 
 // newNamedHosts returns machines that can resolve each other's names. A machine's own name resolves to a loopback
@@ -71,7 +73,8 @@ func (h *namedHost) writeFile(file, text string) {
 func (h *namedHost) shellCommandLine(line string) []string {
 	const prepare = `unset MONIKER_INIT_WAIT; HOME=$1; PATH=$2:$PATH; cd; echo "$0" >/proc/sys/kernel/hostname
 		mount --bind hosts /etc/hosts; mount --bind passwd /etc/passwd; exec `
-	return h.machine.wrapCommand("unshare", "--uts", "--mount", "sh", "-ec", prepare+line, h.name, h.home, filepath.Dir(program))
+	shell := []string{"unshare", "--uts", "--mount", "sh", "-ec", prepare + line, h.name, h.home, filepath.Dir(program)}
+	return h.machine.wrapCommand(slices.Concat([]string{"env"}, h.variables, shell)...)
 }
 
 func (h *namedHost) run(line, input string) rig.Result {
