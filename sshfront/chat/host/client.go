@@ -268,13 +268,14 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 
 // TurnedAway records in the statistics and the log that an admission rule rejected the client.
 func (c *Client) TurnedAway() {
-	v := c.currentAdmission()
-	c.turnAway(v.rejectionReason())
+	c.host.counts.rejected.Add(1)
+	c.LogTurnedAway()
 }
 
-func (c *Client) turnAway(reason string) {
+// turnedAwayForPersonsKey records in the statistics and the log that a program was rejected for having a person's key.
+func (c *Client) turnedAwayForPersonsKey() {
 	c.host.counts.rejected.Add(1)
-	c.Log("turned away", reason)
+	c.Log("turned away", "a job or bot has a person's key")
 }
 
 // LogTurnedAway logs which admission rule rejected the client.

@@ -24,7 +24,7 @@ func (c *Client) LoginNick(kind clientkind.Kind, stated string) (name string, re
 	r := nickRequest{who: c.who, kind: kind, name: cmp.Or(stated, c.user), isStated: stated != ""}
 	c.host.View(func(st *fsm.State) { name, refusal = r.choose(st), r.checkJob(st) })
 	if refusal != nil {
-		c.turnAway("a job or bot has a person's key")
+		c.turnedAwayForPersonsKey()
 		return "", refusal
 	}
 	return name, nil
