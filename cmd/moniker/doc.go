@@ -7,7 +7,7 @@
 //
 // The directory cli has what all subcommands share:
 //
-//	cli                 help, usage errors, exit statuses and questions
+//	cli                 help, usage errors, exit statuses, questions, and the host names of a card
 //	cli/cmdio           the standard streams, and inputs that may be a file
 //	cli/accesstext      the texts about who may log in
 //	cli/archivetext     the texts about the archive

@@ -10,19 +10,21 @@ import (
 type card string
 
 // missingAddressHint matches the advice for a name that the node cannot resolve for other machines.
-var missingAddressHint = regexp.MustCompile(`Add the line "HostName IP-ADDRESS" below "(Host \S+)"`)
+var missingAddressHint = regexp.MustCompile(`its IP address in the line "(HostName \S+)"`)
 
-// printCard prints the card on a node. A machine's own name is a loopback address there, so the operator adds the
+// onCard returns the name that a card gives to a node's machine.
+func onCard(machine string) string { return "moniker-" + machine }
+
+// printCard prints the card on a node. A machine's own name is a loopback address there, so the operator writes the
 // node's address as the command advises.
 func (h *namedHost) printCard(command string) card {
 	h.t.Helper()
 	r := h.run(command, "").Want(h.t, exitOK)
 	hints := missingAddressHint.FindAllStringSubmatch(r.Err, -1)
-	if len(hints) != 1 || hints[0][1] != "Host "+h.name || strings.Contains(r.Out, "127.0.1.1") {
+	if len(hints) != 1 || hints[0][1] != "HostName "+h.name || strings.Contains(r.Out, "127.0.1.1") {
 		h.t.Fatalf("the card must lack only the address of %s: %s", h.name, r)
 	}
-	line := hints[0][1] + "\n"
-	return card(strings.Replace(r.Out, line, line+"  HostName "+h.machine.ip+"\n", 1))
+	return card(strings.Replace(r.Out, hints[0][1]+"\n", "HostName "+h.machine.ip+"\n", 1))
 }
 
 // chatCommand returns the card's command line for `moniker chat`.
@@ -38,7 +40,8 @@ func (h *namedHost) forgetServers() {
 	h.run("rm -f .ssh/config .ssh/known_hosts*", "").Want(h.t, exitOK)
 }
 
-// paste appends each paragraph of a card to the file that its heading names.
+// paste appends each paragraph of a card to the file that its heading names. It suits a host that has no earlier card of
+// the same chat.
 func (h *namedHost) paste(c card) {
 	h.t.Helper()
 	for paragraph := range strings.SplitSeq(string(c), "\n\n") {
@@ -80,5 +83,5 @@ func TestCardsOfTwoServersSurviveHostKeyRotation(t *testing.T) {
 	logInEverywhere()
 
 	chat1.run("moniker admin operator add alice", "").Want(t, exitOK)
-	laptop.run("ssh chat1 admin card", "").Want(t, exitOK, "\nmoniker chat chat1\n")
+	laptop.run("ssh moniker-chat1 admin card", "").Want(t, exitOK, "\nmoniker chat moniker-chat1\n")
 }

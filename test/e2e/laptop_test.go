@@ -80,7 +80,7 @@ func (l *operatorLaptop) install(c card) {
 	paragraphs := strings.Split(string(c), "\n\n")
 	config, knownHosts := paragraphs[0], paragraphs[1]
 	names := strings.Split(strings.TrimPrefix(c.chatCommand(l.t), "moniker chat "), ",")
-	l.writeFile(".ssh/config", config+"\nHost *\n"+l.ownConfig(append(names, l.machines...)))
+	l.writeFile(".ssh/config", config+"\n"+l.ownConfig(append(names, l.machines...)))
 	l.writeFile(mustFindInOutput(l.t, knownHosts, `\.ssh/[^\s,]+`), knownHosts+"\n")
 }
 

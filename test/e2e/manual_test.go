@@ -68,7 +68,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 		}
 		follow("Admit the team").Want(t, exitOK)
 		hosts["chat2"].run("ssh -p 2222 bob@chat1 admin operator list", "").Want(t, exitOK, "alice", "bob")
-		follow("Hand out cards").Want(t, exitOK, "Host chat1", "Without push")
+		follow("Hand out cards").Want(t, exitOK, "Host moniker-chat1", "Without push")
 	})
 	t.Run("calls of a script", func(t *testing.T) {
 		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)

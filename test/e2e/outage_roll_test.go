@@ -19,16 +19,16 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	for _, user := range []string{"alice", "kim"} { // kim's earlier activity in both rooms is no answer.
 		d.typeLines(user, "chat2", "/join #inc-db", "all is well", "/join #lobby", "good night")
 	}
-	bob := d.openTerminal("moniker chat", "bob", "chat1")
+	bob := d.openTerminal("moniker chat", "bob", "moniker-chat1")
 
 	d.killLeader()
 	bobsNode, otherNode := "chat2", "chat3"
 	if bob.waitForMatch(0, `reconnected to chat\d`, waitTimeout) == "reconnected to chat3" {
 		bobsNode, otherNode = otherNode, bobsNode
 	}
-	hugo := d.openTerminal("ssh", "hugo", otherNode)
+	hugo := d.openTerminal("ssh", "hugo", onCard(otherNode))
 	ines := d.startReconnectLoop("ines", bobsNode, otherNode)
-	alice := d.openTerminal("ssh", "alice", otherNode)
+	alice := d.openTerminal("ssh", "alice", onCard(otherNode))
 	alice.sendLine("@all the database is down, go to #inc-db")
 	alice.waitFor("No phone rings, because pushes to the ntfy server fail. Phone them:", waitTimeout) // in the answer, or in the roll
 	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
@@ -72,7 +72,7 @@ func (d outageDay) checkNoPhoneRings() {
 // startReconnectLoop runs ssh in a terminal, and logs in to the next node whenever the connection ends.
 func (d outageDay) startReconnectLoop(user string, nodes ...string) *terminal {
 	laptop := d.hosts["laptop"]
-	laptop.writeFile("loop", "for node in "+strings.Join(nodes, " ")+"; do "+loginLine("ssh", user, "$node")+"; done")
+	laptop.writeFile("loop", "for node in "+strings.Join(nodes, " ")+"; do "+loginLine("ssh", user, onCard("$node"))+"; done")
 	term := newTerminal(d.T, user, laptop.demo.env, laptop.shellCommandLine("sh loop")...)
 	term.waitForPrompt("#lobby " + user + ">")
 	return term
@@ -82,7 +82,7 @@ func (d outageDay) startReconnectLoop(user string, nodes ...string) *terminal {
 func (d outageDay) answerFromIRC(user, text string) {
 	rig.RequireTools(d.T, "weechat")
 	laptop := d.hosts["laptop"]
-	laptop.start(loginLine("moniker irc --password-file irc-password", user, "chat1,chat2,chat3"), "Connect your IRC client")
+	laptop.start(loginLine("moniker irc --password-file irc-password", user, "moniker-chat1,moniker-chat2,moniker-chat3"), "Connect your IRC client")
 	password := strings.TrimSpace(d.mustRun("laptop", "cat irc-password").Out)
 	const weechat = "weechat --dir weechat --no-script --run-command '/set weechat.look.paste_max_lines -1'"
 	client := newTerminal(d.T, user, append(laptop.demo.env, "LANG=C.UTF-8"), laptop.shellCommandLine(weechat)...)

@@ -68,7 +68,7 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 	bob.waitFor("reconnected to", waitTimeout)
 
 	d.installCard("laptop")
-	alice := d.openTerminal("ssh", "alice", "chat2")
+	alice := d.openTerminal("ssh", "alice", "moniker-chat2")
 	d.passOnCommitMessage(alice)
 	d.sendAlert()
 	bob.waitFor(alertText, waitTimeout)
@@ -90,7 +90,7 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 
 // leaveOnlyNamedNode lets kim name only chat3, which then loses power. Her client finds the others' addresses in the card.
 func (d outageDay) leaveOnlyNamedNode(reader *terminal) {
-	kim := d.openTerminal("moniker chat", "kim", "chat3")
+	kim := d.openTerminal("moniker chat", "kim", "moniker-chat3")
 	d.powerOff("chat3")
 	kim.sendLine("still here")
 	kim.waitForMatch(0, `reconnected to chat[12]`, waitTimeout)
@@ -98,11 +98,12 @@ func (d outageDay) leaveOnlyNamedNode(reader *terminal) {
 }
 
 // powerOff drops all packets of a node's machine and kills the node, so that no peer sees a connection close.
-func (d outageDay) powerOff(name string) {
-	m := d.hosts[name].machine
-	m.addDropRules(d.T, m.inboundRule(), m.outboundRule())
-	stopNode(d.T, d.nodes[name], syscall.SIGKILL)
+func (h *namedHost) powerOff(node *rig.Process) {
+	h.machine.addDropRules(h.t, h.machine.inboundRule(), h.machine.outboundRule())
+	stopNode(h.t, node, syscall.SIGKILL)
 }
+
+func (d outageDay) powerOff(name string) { d.hosts[name].powerOff(d.nodes[name]) }
 
 func (d outageDay) powerOn(name string) {
 	m := d.hosts[name].machine
@@ -131,13 +132,13 @@ func (d outageDay) colleagues() []string { return slices.Concat(d.plain, d.certi
 // typeLines sends lines as a user, in a session without a terminal. It needs the card.
 func (d outageDay) typeLines(user, node string, lines ...string) rig.Result {
 	d.Helper()
-	return d.hosts["laptop"].run(loginLine("ssh", user, node), strings.Join(lines, "\n")+"\n").Want(d.T, exitOK)
+	return d.hosts["laptop"].run(loginLine("ssh", user, onCard(node)), strings.Join(lines, "\n")+"\n").Want(d.T, exitOK)
 }
 
 // runCommand runs `ssh HOST command` as a user. It needs the card.
 func (d outageDay) runCommand(user, node, command string) rig.Result {
 	d.Helper()
-	return d.hosts["laptop"].run(loginLine("ssh", user, node)+" "+command, "")
+	return d.hosts["laptop"].run(loginLine("ssh", user, onCard(node))+" "+command, "")
 }
 
 // example returns the first example under a heading of the page, and the text after that example.
@@ -242,15 +243,15 @@ func (d outageDay) installCard(host string) {
 func (d outageDay) letEverybodyIn() {
 	laptop := d.hosts["laptop"]
 	for _, user := range d.certified {
-		laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, "expired")
+		laptop.run(loginLine("ssh", user, "moniker-chat2"), "").Want(d.T, exitRefused, "expired")
 		createKey := mustFindInOutput(d.T, d.page, `ssh-keygen .*-f night`) + " -N ''"
 		d.mustRun("laptop", fmt.Sprintf("%s; rm %s-cert.pub %[2]s.pub; mv night %[2]s", createKey, user)) // loginLine then uses the new key
-		refusal := laptop.run(loginLine("ssh", user, "chat2"), "").Want(d.T, exitRefused, notAllowlistedText)
+		refusal := laptop.run(loginLine("ssh", user, "moniker-chat2"), "").Want(d.T, exitRefused, notAllowlistedText)
 		line := user + " " + mustFindInOutput(d.T, refusal.Out+refusal.Err, `SHA256:\S{43}`)
 		d.mustRun("chat2", "echo "+line+" >> team")
 		addKey, _ := d.example("## Let in a colleague")
 		d.mustRun("chat2", strings.ReplaceAll(addKey, "frank FINGERPRINT", line))
-		laptop.run(loginLine("ssh", user, "chat2")+" who", "").Want(d.T, exitOK)
+		laptop.run(loginLine("ssh", user, "moniker-chat2")+" who", "").Want(d.T, exitOK)
 	}
 	d.mustRun("chat2", "moniker admin team sync team") // as a cron job would
 	for _, user := range d.colleagues() {
@@ -270,7 +271,7 @@ func (d outageDay) checkTimeline() {
 	for _, user := range d.colleagues() {
 		timeline.Want(d.T, exitOK, user+": my part is done")
 	}
-	lobby := d.mustRun("laptop", "ssh chat1 history --json lobby").Out
+	lobby := d.mustRun("laptop", "ssh moniker-chat1 history --json lobby").Out
 	if strings.Count(lobby, "I am here") != 12 || !strings.Contains(lobby, `"call":true`) {
 		d.Errorf("the history of #lobby is:\n%s", lobby)
 	}

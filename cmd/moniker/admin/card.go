@@ -1,10 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,16 +20,19 @@ type cardJSON struct {
 	KnownHostsFile string         `json:"known_hosts_file"` // the file in which SSHConfig looks for KnownHosts
 	KnownHosts     []string       `json:"known_hosts"`      // one line for each host key
 	Chat           string         `json:"chat_command"`
-	SSH            string         `json:"ssh_command"`
+	SSH            string         `json:"ssh_command"` // for the first host
 	Current        string         `json:"fingerprint"`
 	Next           nullString     `json:"next_fingerprint"` // null if there is no next host key
 	Hosts          []cardHostJSON `json:"hosts"`
+
+	sshCommands []string // one for each host
 }
 
 func (c *call) cardCommand() *cobra.Command {
 	cmd := queryCommand("card", "print what a colleague needs to log in without DNS", c.runCard)
 	cmd.Long = "Print what a colleague needs to log in without DNS: a block for ~/.ssh/config,\n" +
 		"the host key for it, and the commands. The card has no secret.\n\n" +
+		"Its host names are moniker- and the advertised name, such as moniker-chat1.\n" +
 		"The addresses are those that this node finds for each node's --advertise-ssh.\n" +
 		"IPv6 is used for a name without an IPv4 address. Hand out a new card when an\n" +
 		"address or the host key changes."
@@ -64,38 +66,58 @@ func (c *call) runCard(cmd *cobra.Command, _ []string) error {
 // newCard returns the card for at least one host.
 //
 // Each chat gets a known_hosts file of its own, because the cards of all chats use one alias. In a shared file, OpenSSH
-// would delete the spare server's key at a login to the cluster, as a key that the cluster has retired. A file that is
-// not the default turns UpdateHostKeys off, so the card turns it on again.
+// would delete the spare server's key at a login to the cluster, as a key that the cluster has retired. The file is named
+// after an advertised host, so that a new card overwrites a stolen key in the file of an earlier card.
 func newCard(hosts []cardHostJSON, keys publicHostKeys) cardJSON {
 	card := cardJSON{
-		KnownHostsFile: "~/.ssh/known_hosts_" + strings.ReplaceAll(hosts[0].Name, ":", "_"),
+		KnownHostsFile: "~/.ssh/known_hosts_" + strings.ReplaceAll(hosts[0].advertised, ":", "_"),
 		KnownHosts:     keys.knownHostsLines(cardAlias),
-		SSH:            "ssh " + hosts[0].Name,
 		Hosts:          hosts,
 	}
 	card.Current, card.Next = keys.fingerprints()
-	var config strings.Builder
-	var names, targets []string
+	var blocks []cardHostJSON
+	var targets []string
 	for _, h := range hosts {
-		if slices.Contains(names, h.Name) { // A block has one port, so the command names the others.
-			targets = append(targets, net.JoinHostPort(h.Name, strconv.Itoa(int(h.Port))))
+		// A block has one port, so the commands name the other ports of its host.
+		if slices.ContainsFunc(blocks, func(b cardHostJSON) bool { return b.Name == h.Name }) {
+			targets = append(targets, fmt.Sprintf("%s:%d", h.Name, h.Port))
+			card.sshCommands = append(card.sshCommands, fmt.Sprintf("ssh -p %d %s", h.Port, h.Name))
 			continue
 		}
-		names = append(names, h.Name)
+		blocks = append(blocks, h)
 		targets = append(targets, h.Name)
+		card.sshCommands = append(card.sshCommands, "ssh "+h.Name)
+	}
+	card.SSHConfig = cardConfig(blocks, card.KnownHostsFile)
+	card.Chat = "moniker chat " + strings.Join(targets, ",")
+	card.SSH = card.sshCommands[0]
+	return card
+}
+
+// cardConfig returns the lines for the top of ~/.ssh/config.
+//
+// A known_hosts file that is not the default turns UpdateHostKeys off, so the card turns it on again. Without the
+// timeouts, ssh waits for minutes for a machine that is off. ConnectTimeout includes the prompts of a bastion. The last
+// line ends the card's block, which would otherwise capture the options and Includes that the user's file begins with.
+func cardConfig(hosts []cardHostJSON, knownHostsFile string) string {
+	var config strings.Builder
+	var names []string
+	for _, h := range hosts {
+		names = append(names, h.Name)
 		fmt.Fprintf(&config, "Host %s\n", h.Name)
-		if h.Address != "" && string(h.Address) != h.Name {
-			fmt.Fprintf(&config, "  HostName %s\n", h.Address)
-		}
+		fmt.Fprintf(&config, "  HostName %s\n", cmp.Or(string(h.Address), h.advertised))
 		fmt.Fprintf(&config, "  Port %d\n", h.Port)
 	}
-	fmt.Fprintf(&config, "Host %s\n", strings.Join(names, " "))
-	fmt.Fprintf(&config, "  HostKeyAlias %s\n", cardAlias)
-	fmt.Fprintf(&config, "  UserKnownHostsFile %s\n", card.KnownHostsFile)
-	fmt.Fprintf(&config, "  UpdateHostKeys yes\n")
-	card.SSHConfig = config.String()
-	card.Chat = "moniker chat " + cli.QuoteArg(strings.Join(targets, ","))
-	return card
+	fmt.Fprintf(&config, `Host %s
+  HostKeyAlias %s
+  UserKnownHostsFile %s
+  UpdateHostKeys yes
+  ConnectTimeout 20
+  ServerAliveInterval 5
+  ServerAliveCountMax 3
+Host *
+`, strings.Join(names, " "), cardAlias, knownHostsFile)
+	return config.String()
 }
 
 // text returns the card for a person. Its prose is in comments, so a heading can be pasted with its part.
@@ -104,9 +126,11 @@ func (card cardJSON) text() string {
 	if card.Next != "" {
 		fingerprints += "\n# and later " + string(card.Next)
 	}
-	return fmt.Sprintf(`# Add this to ~/.ssh/config, above any "Host *":
+	return fmt.Sprintf(`# Put this at the top of ~/.ssh/config, and delete any earlier card of this chat.
+# Use these host names in your jobs, because a machine's own name leads to its shell.
+# Add them to your other Host blocks for this chat, such as one with a ProxyJump.
 %s
-# Add this to the file %s, or create it:
+# Replace the content of the file %s with this, or create it:
 %s
 
 # Then log in with one of these commands:
@@ -115,5 +139,5 @@ func (card cardJSON) text() string {
 
 # In another SSH app, accept only this host key:
 # %s
-`, card.SSHConfig, card.KnownHostsFile, strings.Join(card.KnownHosts, "\n"), card.Chat, card.SSH, fingerprints)
+`, card.SSHConfig, card.KnownHostsFile, strings.Join(card.KnownHosts, "\n"), card.Chat, strings.Join(card.sshCommands, "\n"), fingerprints)
 }

@@ -64,25 +64,32 @@ func TestCardHasBothHostKeysAndNeedsNoQuorum(t *testing.T) {
 	}
 	_, current, _ := strings.Cut(keys.KnownHosts[0], " ")
 	_, next, _ := strings.Cut(keys.KnownHosts[2], " ")
-	want := fmt.Sprintf(`# Add this to ~/.ssh/config, above any "Host *":
-Host chat1
+	want := fmt.Sprintf(`# Put this at the top of ~/.ssh/config, and delete any earlier card of this chat.
+# Use these host names in your jobs, because a machine's own name leads to its shell.
+# Add them to your other Host blocks for this chat, such as one with a ProxyJump.
+Host moniker-chat1
   HostName 192.0.2.1
   Port 2222
-Host chat2
+Host moniker-chat2
   HostName 2001:db8::2
   Port 22
-Host chat1 chat2
+Host moniker-chat1 moniker-chat2
   HostKeyAlias moniker
   UserKnownHostsFile ~/.ssh/known_hosts_chat1
   UpdateHostKeys yes
+  ConnectTimeout 20
+  ServerAliveInterval 5
+  ServerAliveCountMax 3
+Host *
 
-# Add this to the file ~/.ssh/known_hosts_chat1, or create it:
+# Replace the content of the file ~/.ssh/known_hosts_chat1 with this, or create it:
 moniker %s
 moniker %s
 
 # Then log in with one of these commands:
-moniker chat chat1,chat2
-ssh chat1
+moniker chat moniker-chat1,moniker-chat2
+ssh moniker-chat1
+ssh moniker-chat2
 
 # In another SSH app, accept only this host key:
 # %s
@@ -100,33 +107,42 @@ func TestCardChoosesAddressesThatColleaguesCanUse(t *testing.T) {
 		"chat1": "192.0.2.1", "own": "127.0.1.1", "blocked": "0.0.0.0", "link": "fe80::1%eth0 169.254.0.1",
 		"mixed": "127.0.1.1 2001:db8::1 ::ffff:10.0.0.1", "all": "192.0.2.2 192.0.2.1 192.0.2.2",
 	}
-	const chat1 = "Host chat1; HostName 192.0.2.1; Port 2222; "
+	// In this table, "+" stands for "moniker-".
+	const chat1 = "Host +chat1; HostName 192.0.2.1; Port 2222; "
 	for _, c := range []struct{ first, second, blocks, targets, problem string }{
-		{"chat1:2222", "", chat1 + "Host chat1", "chat1", ""},
-		{"chat1:2222", "chat1:2222", chat1 + "Host chat1", "chat1", ""},
-		{"chat1:2222", "chat1:2223", chat1 + "Host chat1", "chat1,chat1:2223", ""},
-		{"mixed:22", "", "Host mixed; HostName 10.0.0.1; Port 22; Host mixed", "mixed", ""},
-		{"all:22", "all:22", "Host all; HostName 192.0.2.1; Port 22; Host 192.0.2.2; Port 22; Host all 192.0.2.2", "all,192.0.2.2", ""},
-		{"192.0.2.9:22", "", "Host 192.0.2.9; Port 22; Host 192.0.2.9", "192.0.2.9", ""},
-		{"[2001:db8::1]:22", "[2001:db8::1]:23", "Host 2001:db8::1; Port 22; Host 2001:db8::1", "'2001:db8::1,[2001:db8::1]:23'", ""},
-		{"127.0.0.1:22", "127.0.0.1:23", "Host 127.0.0.1; Port 22; Host 127.0.0.1", "127.0.0.1,127.0.0.1:23", "127.0.0.1 works only on"},
-		{"chat1:2222", "own:22", chat1 + "Host own; Port 22; Host chat1 own", "chat1,own", "the name own to 127.0.1.1,"},
-		{"blocked:22", "blocked:23", "Host blocked; Port 22; Host blocked", "blocked,blocked:23", "the name blocked to 0.0.0.0,"},
-		{"link:22", "", "Host link; Port 22; Host link", "link", "the name link to fe80::1%eth0,"},
-		{"gone:22", "", "Host gone; Port 22; Host gone", "gone", "n1 cannot resolve the name gone."},
+		{"chat1:2222", "", chat1 + "Host +chat1", "+chat1", ""},
+		{"chat1:2222", "chat1:2222", chat1 + "Host +chat1", "+chat1", ""},
+		{"chat1:2222", "chat1:2223", chat1 + "Host +chat1", "+chat1,+chat1:2223", ""},
+		{"mixed:22", "", "Host +mixed; HostName 10.0.0.1; Port 22; Host +mixed", "+mixed", ""},
+		{"all:22", "all:22", "Host +all; HostName 192.0.2.1; Port 22; Host +192.0.2.2; HostName 192.0.2.2; Port 22; Host +all +192.0.2.2", "+all,+192.0.2.2", ""},
+		{"192.0.2.9:22", "", "Host +192.0.2.9; HostName 192.0.2.9; Port 22; Host +192.0.2.9", "+192.0.2.9", ""},
+		{"[2001:db8::1]:22", "[2001:db8::1]:23", "Host +2001_db8__1; HostName 2001:db8::1; Port 22; Host +2001_db8__1", "+2001_db8__1,+2001_db8__1:23", ""},
+		{"127.0.0.1:22", "127.0.0.1:23", "Host +127.0.0.1; HostName 127.0.0.1; Port 22; Host +127.0.0.1", "+127.0.0.1,+127.0.0.1:23", "127.0.0.1 works only on"},
+		{"chat1:2222", "own:22", chat1 + "Host +own; HostName own; Port 22; Host +chat1 +own", "+chat1,+own", "the name own to 127.0.1.1,"},
+		{"blocked:22", "blocked:23", "Host +blocked; HostName blocked; Port 22; Host +blocked", "+blocked,+blocked:23", "the name blocked to 0.0.0.0,"},
+		{"link:22", "", "Host +link; HostName link; Port 22; Host +link", "+link", "the name link to fe80::1%eth0,"},
+		{"gone:22", "", "Host +gone; HostName gone; Port 22; Host +gone", "+gone", "n1 cannot resolve the name gone."},
 	} {
 		r := newClusterAdvertising(t, c.first, c.second).runCard(dns, "--json")
 		var card cardJSON
 		if err := json.Unmarshal([]byte(r.out), &card); err != nil || r.exit != 0 {
 			t.Fatalf("%+v: %+v", c, r)
 		}
-		blocks, _, _ := strings.Cut(strings.NewReplacer("\n  ", "; ", "\n", "; ").Replace(card.SSHConfig), "; HostKeyAlias")
-		if blocks != c.blocks || card.Chat != "moniker chat "+c.targets || strings.Contains(card.KnownHostsFile, ":") {
+		short := strings.NewReplacer("\n  ", "; ", "\n", "; ", "moniker-", "+")
+		blocks, _, _ := strings.Cut(short.Replace(card.SSHConfig), "; HostKeyAlias")
+		if blocks != c.blocks || short.Replace(card.Chat) != "moniker chat "+c.targets || strings.Contains(card.KnownHostsFile, ":") {
 			t.Errorf("%+v: the card is %+v", c, card)
 		}
 		if !strings.Contains(r.err, c.problem) || strings.Count(r.err, "moniker: ") != min(1, len(c.problem)) {
 			t.Errorf("%+v: the problems are %q", c, r.err)
 		}
+	}
+}
+
+func TestCardNamesFurtherPortOfHostInItsCommand(t *testing.T) {
+	r := newClusterAdvertising(t, "192.0.2.1:2222", "192.0.2.1:2223").runCard(fakeResolver{})
+	if !strings.Contains(r.out, "\nssh moniker-192.0.2.1\nssh -p 2223 moniker-192.0.2.1\n\n") {
+		t.Errorf("%+v", r)
 	}
 }
 
@@ -156,7 +172,7 @@ func TestCardWaitsOnceForSilentDNS(t *testing.T) {
 		if err := json.Unmarshal([]byte(r.out), &card); err != nil {
 			t.Fatal(err)
 		}
-		want := []cardHostJSON{{Name: "chat1", Port: 2222}, {Name: "chat2", Port: 2222}}
+		want := []cardHostJSON{{Name: "moniker-chat1", Port: 2222}, {Name: "moniker-chat2", Port: 2222}}
 		if took := time.Since(start); took != lookupTimeout || !slices.Equal(card.Hosts, want) || strings.Count(r.err, "cannot resolve") != 2 {
 			t.Errorf("after %s: %+v", took, r)
 		}

@@ -29,6 +29,8 @@ type cardHostJSON struct {
 	Name    string     `json:"name"` // what a colleague types
 	Port    uint16     `json:"port"`
 	Address nullString `json:"address"` // the IP address; null if the name still needs DNS
+
+	advertised string // the host name or IP address from which Name is made
 }
 
 // plainHostName matches the host names that are neither a pattern in ssh_config, nor an option or syntax in a shell.
@@ -90,7 +92,7 @@ func usableAddresses(all []netip.Addr) (ips []netip.Addr) {
 
 // noAddressError reports that the node self has resolved a name to no usable address.
 func noAddressError(self, name string, unusable []netip.Addr) *cli.Error {
-	hint := fmt.Sprintf(`The card still needs DNS for it. Add the line "HostName IP-ADDRESS" below "Host %s".`, name)
+	hint := fmt.Sprintf(`The card still needs DNS for it. Replace the name with its IP address in the line "HostName %s".`, name)
 	if len(unusable) == 0 {
 		return cli.Failf(hint, "%s cannot resolve the name %s.", self, name)
 	}
@@ -101,7 +103,8 @@ func noAddressError(self, name string, unusable []netip.Addr) *cli.Error {
 // for one address in ssh_config. Its further addresses may be other nodes, so each becomes a destination of its own.
 func chooseCardHosts(nodes []advertisedNode, answers map[string][]netip.Addr, self string) (hosts []cardHostJSON, problems []*cli.Error) {
 	add := func(name string, port uint16, address string) {
-		if h := (cardHostJSON{name, port, nullString(address)}); !slices.Contains(hosts, h) {
+		h := cardHostJSON{Name: cli.CardName(name), Port: port, Address: nullString(address), advertised: name}
+		if !slices.Contains(hosts, h) {
 			hosts = append(hosts, h)
 		}
 	}

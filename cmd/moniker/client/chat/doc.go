@@ -9,6 +9,9 @@
 // including its bastion. If the bastion refuses a later login, the client waits 15 seconds, and doubles the pause up
 // to 10 minutes.
 //
+// A HostName or a proxy that ssh_config has for a learned name applies too. If the user has named a node as `admin card`
+// does, such as moniker-chat1, the other nodes are looked up under the card's names first.
+//
 // # Differences from ssh
 //
 // The documentation of cmd/moniker/client/sshclient lists the intentional differences in trusting hosts and

@@ -43,6 +43,6 @@
 //	tunnel.go      wraps a proxy process as a net.Conn
 //	proxylimit.go  limits how often a proxy is started
 //	learned.go     learns the other nodes' addresses from a connected node
-//	routes.go      applies ssh_config to the learned names
+//	routes.go      applies ssh_config to the learned names, or to their names on a card
 //	print.go       generates an ssh_config for users of plain OpenSSH
 package sshclient

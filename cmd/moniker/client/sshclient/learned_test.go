@@ -149,11 +149,7 @@ func TestLearnedNameTakesPortAndJumpHostFromSSHConfig(t *testing.T) {
 	} {
 		nodes, err := Resolve(list, Options{Config: config})
 		must(t, err)
-		var learned []*host
-		for _, address := range []string{"tunnel:2222", "shared:1", "shared:2", "behind:2222", "plain:2222"} {
-			learned = append(learned, (&referringNode{host: nodes.hosts[0]}).newLearnedHost(address))
-		}
-		routed := (&routes{options: nodes.options, found: map[target]*host{}}).apply(learned)
+		routed := routeLearned(nodes, "tunnel:2222", "shared:1", "shared:2", "behind:2222", "plain:2222")
 		var got []string
 		for _, h := range routed {
 			got = append(got, h.address())

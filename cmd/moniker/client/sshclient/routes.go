@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"moniker/cmd/moniker/cli"
 )
 
 // routes looks up in ssh_config how learned nodes are reached. Its methods are safe for concurrent use.
@@ -17,18 +19,39 @@ type routes struct {
 
 // apply returns the learned hosts as they are reached according to ssh_config.
 func (r *routes) apply(learned []*host) (routed []*host) {
+	usesCard := slices.ContainsFunc(learned, (*host).isTypedWithCardName)
 	for _, h := range learned {
+		typed, isShell := r.lookUpLearned(h, usesCard)
 		sharesName := slices.ContainsFunc(learned, func(o *host) bool { return o.name == h.name && o.port != h.port })
-		routed = append(routed, r.route(h, sharesName))
+		routed = append(routed, r.route(h, typed, isShell || sharesName))
 	}
 	return routed
 }
 
-// route gives a learned host the HostName and the proxy that its name would have if the user had typed it. If ssh_config
-// gives the name neither, the host keeps the proxy of the node that has named it. A Port beside the HostName replaces
-// the advertised port, as for a tunnel, unless the user has typed a port or only the port tells two nodes apart.
-func (r *routes) route(learned *host, sharesName bool) *host {
-	typed := r.lookUp(target{user: learned.target.user, name: learned.name})
+// isTypedWithCardName reports whether the user has typed the name that a card gives to this learned host, or to the
+// address of the node that has named it. The prefix alone proves nothing, because a machine can be called moniker-1.
+func (h *host) isTypedWithCardName() bool {
+	return h.target.name == cli.CardName(h.name) || h.target.name == cli.CardName(h.configuredHost().name)
+}
+
+// lookUpLearned returns the configuration that a learned host would have if the user had typed it, or nil. A user of a
+// card would type the card's name. A node that is newer than the card has only its machine's name. isShell is then true,
+// because that name leads to the machine's shell.
+func (r *routes) lookUpLearned(h *host, usesCard bool) (typed *host, isShell bool) {
+	if usesCard {
+		name := cli.CardName(h.name)
+		typed = r.lookUp(target{user: h.target.user, name: name})
+		if typed != nil && !strings.EqualFold(typed.name, name) { // a card gives each of its names a HostName
+			return typed, false
+		}
+	}
+	return r.lookUp(target{user: h.target.user, name: h.name}), usesCard
+}
+
+// route gives a learned host the HostName and the proxy of typed. If typed has neither, the host keeps the proxy of the
+// node that has named it. A Port beside the HostName replaces the advertised port, as for a tunnel, unless the user has
+// typed a port or keepsPort is set, as when only the port tells two nodes apart.
+func (r *routes) route(learned, typed *host, keepsPort bool) *host {
 	if typed == nil {
 		return learned
 	}
@@ -40,7 +63,7 @@ func (r *routes) route(learned *host, sharesName bool) *host {
 	h.hasOwnRoute = true
 	h.name = typed.name
 	portIsTyped := learned.target.port != "" || r.options.sets("Port")
-	if hasHostName && typed.port != sshPort && !portIsTyped && !sharesName {
+	if hasHostName && typed.port != sshPort && !portIsTyped && !keepsPort {
 		h.port = typed.port
 	}
 	h.config = maps.Clone(h.config)
