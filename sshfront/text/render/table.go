@@ -14,6 +14,10 @@ const ColumnGap = "  "
 // minTruncatedWidth is the minimum width of a truncated column. Anything narrower would not be useful.
 const minTruncatedWidth = 12
 
+// maxColumnWidth is the width of the widest cell that can widen its column. A longer cell shifts the rest of its own
+// row instead, so that it neither pads the other rows nor costs them a column.
+const maxColumnWidth = 100
+
 // Table is a table with a header.
 type Table struct {
 	Columns []Column
@@ -27,12 +31,12 @@ type Table struct {
 type Column struct {
 	Title string
 	Right bool // cells are aligned right, as is usual for numbers
-	Cut   bool // cells may be truncated if they do not fit
+	Cut   bool // cells may be truncated if they do not fit, even if they are within maxColumnWidth
 }
 
 // Text formats the table as lines that each end in '\n'. It shows as many of the leftmost columns as fit into width,
 // and always at least one column. Lines exceed width only if the first column cannot be truncated. If width is 0, all
-// columns are shown. Cells are sanitized by package safe. Cells are shown in bold only if color is true.
+// cells are shown whole. Cells are sanitized by package safe. Cells are shown in bold only if color is true.
 func (t Table) Text(width int, color bool) string {
 	titles := make([]string, len(t.Columns))
 	for i, col := range t.Columns {
@@ -49,7 +53,7 @@ func (t Table) Text(width int, color bool) string {
 	sizes := t.columnWidths(width, lines)
 	var b strings.Builder
 	for n, cells := range lines {
-		t.writeRow(&b, cells, sizes, func(col int) bool {
+		t.writeRow(&b, t.fitRow(width, cells, sizes), sizes, func(col int) bool {
 			return color && n > 0 && t.Bold != nil && t.Bold(n-1, col)
 		})
 	}
@@ -63,7 +67,9 @@ func (t Table) columnWidths(width int, lines [][]string) []int {
 	for i, col := range t.Columns {
 		size := 0
 		for _, cells := range lines {
-			size = max(size, displaywidth.String(cells[i]))
+			if n := displaywidth.String(cells[i]); n <= maxColumnWidth {
+				size = max(size, n)
+			}
 		}
 		if i > 0 {
 			used += len(ColumnGap)
@@ -82,15 +88,32 @@ func (t Table) columnWidths(width int, lines [][]string) []int {
 	return sizes
 }
 
-// writeRow writes the visible columns of one row to b, without trailing spaces.
+// fitRow returns the cells of a row that are shown. The first cell that does not fit into width ends the row, and is
+// truncated or dropped.
+func (t Table) fitRow(width int, cells []string, sizes []int) []string {
+	if width == 0 {
+		return cells
+	}
+	available := width
+	for i, size := range sizes {
+		n := displaywidth.String(cells[i])
+		switch {
+		case n <= available:
+			available -= max(n, size) + len(ColumnGap)
+		case available >= min(size, minTruncatedWidth) && (t.Columns[i].Cut || n > maxColumnWidth):
+			return append(cells[:i:i], displaywidth.TruncateString(cells[i], available, "..."))
+		default:
+			return cells[:max(i, 1)]
+		}
+	}
+	return cells[:len(sizes)]
+}
+
+// writeRow writes the cells of one row to b, without trailing spaces.
 func (t Table) writeRow(b *strings.Builder, cells []string, sizes []int, bold func(col int) bool) {
 	pendingSpaces := 0 // padding that is written only if a non-empty cell follows
-	for i, size := range sizes {
-		cell := cells[i]
-		if t.Columns[i].Cut {
-			cell = displaywidth.TruncateString(cell, size, "...")
-		}
-		pad := size - displaywidth.String(cell)
+	for i, cell := range cells {
+		pad := max(sizes[i]-displaywidth.String(cell), 0)
 		if i > 0 {
 			pendingSpaces += len(ColumnGap)
 		}

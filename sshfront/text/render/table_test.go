@@ -61,3 +61,28 @@ func TestTableCellsAreSanitized(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestLongCellChangesOnlyItsOwnRow(t *testing.T) {
+	long := strings.Repeat("x", maxColumnWidth+1)
+	for _, cut := range []bool{true, false} {
+		short := Table{
+			Columns: []Column{{Title: "BY"}, {Title: "COMMAND", Cut: cut}, {Title: "ERROR", Cut: true}, {Title: "N", Right: true}},
+			Rows:    [][]string{{"bob", "ban add eve", "-", "1"}},
+		}
+		table := Table{Columns: short.Columns, Rows: append(short.Rows, []string{"ann", long, "no room on the disk", "2"})}
+		short.Rows = append(short.Rows[:1:1], []string{"ann", "", "no room on the disk", "2"})
+		for width, want := range map[int]string{
+			0:   "ann  " + long + "  no room on the disk  2\n",
+			130: "ann  " + long + "  no room on the disk  2\n",
+			129: "ann  " + long + "  no room on the disk\n",
+			120: "ann  " + long + "  no room o...\n",
+			119: "ann  " + long + "\n",
+			40:  "ann  " + long[:32] + "...\n",
+		} {
+			others, _, _ := strings.Cut(short.Text(width, false), "ann")
+			if got := table.Text(width, false); got != others+want {
+				t.Errorf("at %d columns the table is\n%swant\n%s", width, got, others+want)
+			}
+		}
+	}
+}
