@@ -115,12 +115,13 @@ func (c *call) logAuditEntry(r audit.Result) {
 }
 
 // newAuditEntry returns an audit entry with the command line as typed, minus the output flags. The other flags are
-// placed after the arguments, so that truncating a long entry cuts off flag values rather than arguments.
+// placed after the arguments, so that truncating a long entry cuts off flag values rather than arguments. A key's
+// comment cannot erase the key from the entry.
 func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
 	name := commandName(cmd)
 	words := []string{name}
 	for _, a := range args {
-		words = append(words, cli.QuoteArg(safe.Line(plain.Text(a))))
+		words = append(words, cli.QuoteArg(safe.Line(plain.Literal(a))))
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		value := f.Value.String()
@@ -130,7 +131,7 @@ func newAuditEntry(cmd *cobra.Command, args []string) auditEntry {
 		switch {
 		case cmd.InheritedFlags().Lookup(f.Name) != nil, f.Hidden: // an output flag, or a flag added by the local client
 		case f.NoOptDefVal == "":
-			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Text(value))))
+			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Literal(value))))
 		case value == f.NoOptDefVal:
 			words = append(words, "--"+f.Name)
 		default:

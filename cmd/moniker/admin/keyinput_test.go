@@ -96,3 +96,27 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 		t.Error("the authority has left the team file, and is still listed")
 	}
 }
+
+func TestKeyCommentAddsNoLineInAnyCommand(t *testing.T) {
+	f := newTeamOfThree(t)
+	for _, mark := range []string{"\r", "\v", "\f", "\u0085", "\u2028", "\u2029", strings.Repeat("\b", 200)} {
+		pub := generateKey("ben").line + mark + generateKey("second").line + "\n"
+		for _, command := range []string{"allow add", "allow remove", "allow sync --yes", "operator add", "key add ben", "ban add", "bot add"} {
+			f.expectNoChange(sshfront.AdminRequest{Args: strings.Fields(command + " -"), Stdin: strings.NewReader(pub)}, 2, "has another key")
+		}
+		f.expectNoChange(sshfront.AdminRequest{Args: []string{"operator", "add", strings.TrimSpace(pub)}}, 2, "has another key")
+		file := teamFile("ann ann", "cy cy") + "ben " + generateKey("ben").line + mark + teamFile("ann second")
+		f.expectNoChange(teamRequest("", file), 2, "line 3: ", "has another key")
+		if _, err := ReadFile(Team, strings.NewReader(file), "team"); err == nil {
+			t.Errorf("the local client accepts a file with %q", mark)
+		}
+	}
+}
+
+func TestKeyCommentCannotEraseKeyFromAuditLog(t *testing.T) {
+	f, key := newAuditedCluster(t), generateKey("ben")
+	expectOutputContains(t, f.runArgs("allow", "add", key.fingerprint+" "+strings.Repeat("\b", 60)+"laptop"), 0)
+	if got := f.lastAuditedCommand(); !strings.Contains(got, key.fingerprint) {
+		t.Errorf("the audit log has %q", got)
+	}
+}

@@ -56,9 +56,9 @@ func Abbreviate(text string) string {
 	})
 }
 
-// sanitizeInput strips escape sequences and invisible characters, and converts tabs to spaces.
+// sanitizeInput strips colours and invisible characters, and converts all control characters except line feeds to spaces.
 func sanitizeInput(text string) string {
-	return strings.ReplaceAll(safe.Text(plain.Text(text)), "\t", " ")
+	return strings.ReplaceAll(safe.Text(plain.Literal(text)), "\t", " ")
 }
 
 // Parse returns the keys in text, in order. It accepts these formats, one key per line:
@@ -71,6 +71,8 @@ func sanitizeInput(text string) string {
 //
 // Parse skips empty lines and lines that begin with #. Anything else results in an *Error, so that no key is silently
 // ignored. It is not an error for text to contain no keys.
+//
+// Only a line feed ends a line, so that a key's comment cannot add a key. Read a file with plain.ReadLiteral.
 func Parse(text string) ([]Key, error) {
 	all, err := splitLines(text)
 	if err != nil {
@@ -230,7 +232,7 @@ func parseRFC4716Block(lines []string) (Key, int, *Error) {
 			if m := commentHeader.FindStringSubmatch(strings.ReplaceAll(text[:at], "\\\n", "")); m != nil {
 				k.Comment = strings.Trim(m[1], `" `)
 			}
-			return k, last + 1, nil
+			return k, last + 1, checkComment(k.Print, text[:at]) // the headers must not hide the lines of other keys
 		}
 	}
 	return Key{}, 0, damaged

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"pgregory.net/rapid"
 
+	"moniker/sshfront/text/plain"
 	"moniker/test/support/rig"
 )
 
@@ -113,7 +114,8 @@ func TestParseIgnoresLineEndingsBOMsColoursAndWhitespace(t *testing.T) {
 			text = strings.ReplaceAll(text, " ", rapid.SampledFrom([]string{" ", "  ", "\t", "\u00a0", "\u3000"}).Draw(t, "blank"))
 		}
 		text = strings.ReplaceAll(text, "\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r", "\r\r\n"}).Draw(t, "line end"))
-		if got := summarizeParseResult(Parse(text)); got != strings.Join(want, "; ") {
+		read, err := plain.ReadLiteral(strings.NewReader(text), MaxInput)
+		if got := summarizeParseResult(Parse(read)); err != nil || got != strings.Join(want, "; ") {
 			t.Fatalf("%q\nis %s", text, got)
 		}
 	})
@@ -167,21 +169,25 @@ func TestParseErrorsIncludeCause(t *testing.T) {
 	a, b := newEd25519TestKey(1), newEd25519TestKey(2)
 	secret, _ := ssh.MarshalPrivateKey(privateKeyFromSeed(1), "")
 	for text, want := range map[string]string{
-		string(pem.EncodeToMemory(secret)):                     "private key",
-		"PuTTY-User-Key-File-3: ssh-ed25519":                   "private key",
-		"-----BEGIN PUBLIC KEY-----\nMCow":                     "line 1: this is a key in the form PEM",
-		"256 MD5:00:11 ann (ED25519)":                          "MD5",
-		a.print[:30]:                                           "not complete",
-		a.print + " " + b.print[:30]:                           "another key",
-		a.line + " ann" + b.line + " ben":                      "another key",
-		a.line + " ann " + b.line[:40]:                         "another key",
-		a.line + "\n\n" + b.line[:40]:                          "line 3: this key is damaged",
-		b.line[:40] + "\n" + a.line:                            "line 1: this key is damaged",
-		a.line + "\nben":                                       "line 2: this is not a key",
-		"<html>\n<h1>404</h1>":                                 "line 1: this is not a key",
-		"host.example " + a.line:                               "not options",
-		strings.TrimSuffix(a.puttyFormat("a"), endBlock):       "PuTTY",
-		beginBlock + "\n" + a.data + "\n" + b.puttyFormat("b"): "PuTTY",
+		string(pem.EncodeToMemory(secret)):                           "private key",
+		"PuTTY-User-Key-File-3: ssh-ed25519":                         "private key",
+		"-----BEGIN PUBLIC KEY-----\nMCow":                           "line 1: this is a key in the form PEM",
+		"256 MD5:00:11 ann (ED25519)":                                "MD5",
+		a.print[:30]:                                                 "not complete",
+		a.print + " " + b.print[:30]:                                 "another key",
+		a.line + " ann" + b.line + " ben":                            "another key",
+		a.line + " ann " + b.line[:40]:                               "another key",
+		a.line + "\n\n" + b.line[:40]:                                "line 3: this key is damaged",
+		b.line[:40] + "\n" + a.line:                                  "line 1: this key is damaged",
+		a.line + "\nben":                                             "line 2: this is not a key",
+		"<html>\n<h1>404</h1>":                                       "line 1: this is not a key",
+		"host.example " + a.line:                                     "not options",
+		a.line + " ann\r" + b.line:                                   "another key",
+		a.line + " \x1b]\n" + b.line[:40] + "\a":                     "line 2: this key is damaged",
+		"\x1b] " + a.line + "\a" + b.line:                            "not options",
+		beginBlock + "\n" + a.line + "\n" + b.data + "\n" + endBlock: "another key",
+		strings.TrimSuffix(a.puttyFormat("a"), endBlock):             "PuTTY",
+		beginBlock + "\n" + a.data + "\n" + b.puttyFormat("b"):       "PuTTY",
 	} {
 		if keys, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\nis %s, want %s", text, summarizeParseResult(keys, err), want)

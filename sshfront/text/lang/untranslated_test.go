@@ -22,7 +22,7 @@ var untranslated = map[string]string{
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind slash.OfferRefusal host.NoMajority
 		chat/record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
 		terminal/resume/decode.go resume.requestResume resume.readFrame resume.In push.Do`,
-	"for operators and programmers": `config.go host.Validate host.PushReport chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.Read
+	"for operators and programmers": `config.go host.Validate host.PushReport chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.readUTF8
 		plain.UnreadableSecret text/nick/makehan.go
 		chat/pubkey/authorityline.go chat/pubkey/keytype.go chat/pubkey/named.go chat/pubkey/pair.go chat/pubkey/parse.go chat/pubkey/pubkey.go`,
 	"the command line of moniker is English":   "chat.Command chat.readLine",

@@ -6,6 +6,8 @@
 //   - Escape sequences, byte-order marks and control characters other than tab are removed. They erase nothing.
 //   - A backspace removes the character before it in its line.
 //
+// Keys are read with Literal and ReadLiteral instead, whose rules let no text add or erase a line.
+//
 // The package does not decide what may be shown to other users. Package safe does that.
 package plain
 
@@ -40,13 +42,27 @@ func SafeLine(input string) string { return strings.TrimSpace(safe.Line(Text(inp
 // Read reads all of r and returns it as plain text. It fails if the input exceeds limit bytes in UTF-8. If the input is
 // not valid text, it returns an UnreadableError and also the text, in which unreadable bytes are U+FFFD.
 func Read(r io.Reader, limit int) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(NewReader(r), int64(limit)+1))
+	data, err := readUTF8(r, limit)
 	if err != nil {
 		return "", err
 	}
-	if len(data) > limit {
-		return "", fmt.Errorf("it has more than %d bytes", limit)
+	return decodeFile(data)
+}
+
+// readUTF8 reads all of r through NewReader. It fails if the result exceeds limit bytes.
+func readUTF8(r io.Reader, limit int) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(NewReader(r), int64(limit)+1))
+	if err != nil {
+		return nil, err
 	}
+	if len(data) > limit {
+		return nil, fmt.Errorf("it has more than %d bytes", limit)
+	}
+	return data, nil
+}
+
+// decodeFile returns data as plain text, together with an UnreadableError if it is not valid text.
+func decodeFile(data []byte) (string, error) {
 	text := new(Decoder).decode(data, true)
 	if bad, found := FirstUnreadable(text); found {
 		return strings.ToValidUTF8(string(text), "\ufffd"), bad
