@@ -86,17 +86,25 @@ func (c *company) learn(f file) {
 // view shows who may log in. It ignores a suspension of all logins.
 type view struct {
 	logins    map[credential]id.Identity
+	holders   map[credential]id.Identity // also of the keys that are locked out, but not removed
 	removed   map[credential]bool
 	names     map[id.Identity]string // of the members
 	operators map[id.Identity]bool
 }
 
 func (c *company) look() view {
-	v := view{map[credential]id.Identity{}, map[credential]bool{}, map[id.Identity]string{}, map[id.Identity]bool{}}
+	v := view{
+		logins: map[credential]id.Identity{}, holders: map[credential]id.Identity{}, removed: map[credential]bool{},
+		names: map[id.Identity]string{}, operators: map[id.Identity]bool{},
+	}
 	for _, k := range c.known {
-		if who, valid := c.state().Keys().Who(k.print); !valid {
+		who, valid := c.state().Keys().Who(k.print)
+		if !valid {
 			v.removed[k] = true
-		} else if !c.state().UnlistedKey(k.print) {
+			continue
+		}
+		v.holders[k] = who
+		if !c.state().UnlistedKey(k.print) {
 			v.logins[k] = who
 		}
 	}

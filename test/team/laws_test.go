@@ -72,12 +72,11 @@ func (c *company) sync(a call, interrupt bool) (exit int, out string) {
 	if c.count("a restored server stays closed", c.state().LoginsSuspended()) {
 		c.require(!c.logsIn(pick(c.T, "visitor", c.second...).credential, "new"), "a restored server admits a key")
 	}
-	a.yes = a.yes || strings.Contains(out, answered+"y")
 	if !interrupted && (printedRefusal.MatchString(out) || exit == 2) {
 		c.checkRefusal(a, exit, out, before)
 		return exit, out
 	}
-	c.checkConsent(a, before, after)
+	c.checkConsent(a, strings.Contains(out, answered+"y"), before, after)
 	c.recordKeys(a.file, after, !interrupted)
 	a.key = "" // the caller may have lost their rights
 	if interrupted {
@@ -91,6 +90,7 @@ func (c *company) sync(a call, interrupt bool) (exit int, out string) {
 	c.require(c.count("a restored server opens", opened != nil) == suspended, "logins stay suspended after an applied sync")
 	ambiguous := c.count("an ambiguous member keeps a key", c.checkOnlyFileLogsIn(a.file, before, after))
 	c.require(!ambiguous || exit == 1, "a key outside the file logs in, and the sync exits with %d", exit)
+	c.checkStatusReportsKeysThatStayOut(a.file, exit, after)
 	if c.count("a sync is run twice", oneIn(c.T, "twice", 3)) {
 		c.run(a)
 		c.require(len(c.proposed) == 0, "a second identical sync has proposed %v", c.proposed)
@@ -139,19 +139,32 @@ func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool)
 	return ambiguous
 }
 
-// checkConsent checks that no key returns or moves, and that nothing else which needs consent happens without it.
-func (c *company) checkConsent(a call, before, after view) {
+// checkStatusReportsKeysThatStayOut checks that a sync exits with 0 only if every key of its file logs in.
+func (c *company) checkStatusReportsKeysThatStayOut(f file, exit int, after view) {
+	c.count("a sync is applied with a removed key", f.has(func(l line) bool { return after.removed[l.credential] }))
+	for _, l := range f {
+		c.require(exit != 0 || l.print == "" || after.logins[l.credential] != "", "%v stays out, and the sync exits with 0", l)
+	}
+}
+
+// checkConsent checks that no key returns or moves, and that nothing else which needs consent happens without it. A yes
+// at the terminal is no consent for an account that passes to only new keys.
+func (c *company) checkConsent(a call, typedYes bool, before, after view) {
 	c.count("a file lists a key that is out", a.file.has(func(l line) bool { return c.out[l.credential] }))
 	for _, k := range c.known {
 		who, owner := after.logins[k], c.owners[k]
 		c.require(who == "" || (!c.out[k] && (owner == "" || owner == who)), "%v has returned or moved without `key add`", k)
 	}
 	for _, name := range c.passed(before, after) {
-		agreed := c.count("an account passes on with consent", a.yes || slices.Contains(a.confirmed, name))
+		hasOldKey := slices.ContainsFunc(c.known, func(k credential) bool {
+			return after.names[after.logins[k]] == name && before.holders[k] == after.logins[k]
+		})
+		agreed := c.count("an account passes on with an option", a.yes || slices.Contains(a.confirmed, name)) ||
+			c.count("an account passes on with a typed yes", typedYes && hasOldKey)
 		c.require(agreed, "the account of %s has passed on without consent", name)
 	}
 	lockedOut, drastic := c.lockout(a, before, after)
-	c.require(!drastic || c.count("consent passes a drastic sync", a.yes), "the sync has locked out %v, or its caller, without consent", lockedOut)
+	c.require(!drastic || c.count("consent passes a drastic sync", a.yes || typedYes), "the sync has locked out %v, or its caller, without consent", lockedOut)
 }
 
 // passed returns the members who log in to an account that has been used, but with a new nickname or only new keys.
@@ -231,6 +244,7 @@ func (c *company) checkRefusal(a call, exit int, out string, before view) {
 	}
 	lockedOut, drastic := c.lockout(a, before, forced)
 	c.require(c.count("a drastic sync is refused", drastic) && !a.yes && exit == 1, "a sync that locks out %v is refused with %d", lockedOut, exit)
+	c.require(!strings.Contains(out, answered+"y"), "a sync has asked, and is refused after a yes")
 	for _, name := range lockedOut {
 		c.require(slices.Contains(findAll(printedWord, out), name), "the refusal does not name %s", name)
 	}

@@ -44,8 +44,7 @@ func (c *company) repair() {
 	a := call{file: c.right}
 	for syncs := 1; ; syncs++ {
 		exit, out := c.sync(a, false)
-		commands := findAll(printedKeyAdd, out)
-		if exit == 0 && len(commands) == 0 {
+		if exit == 0 {
 			break
 		}
 		c.require(syncs < 5, "the advice does not end")
@@ -53,7 +52,7 @@ func (c *company) repair() {
 		if printedRefusal.MatchString(out) {
 			continue // a key moves only after a sync has locked it out
 		}
-		for _, command := range commands {
+		for _, command := range findAll(printedKeyAdd, out) {
 			c.addKey(command)
 		}
 	}

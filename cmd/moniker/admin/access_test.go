@@ -231,6 +231,12 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		}
 		return
 	}
+	if strings.Contains(got.err, "nothing was changed, because the file has") {
+		if int64(len(file)) <= m.State.Settings().Get(setting.LimitAllowed) || got.exit != 1 || m.Index != before.Index {
+			t.Fatal("the sync was refused within the limit, or has changed something")
+		}
+		return
+	}
 	if fails && got.exit != 0 {
 		m.checkInvariants(t)
 		if !rapid.Bool().Draw(t, "repeat") {
@@ -242,12 +248,12 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		if strings.Contains(got.err, "nothing was changed, because this file would") && hadDoubts {
 			return
 		}
-		if got.exit != 0 && !hadDoubts {
+		if got.exit != 0 && !hadDoubts && !failsOnlyForRemovedKeys(got) {
 			t.Fatal("the sync cannot be repeated after a failure")
 		}
 	}
 	m.checkLeaversAndDoubts(t, before.State, file, got)
-	if got.exit != 0 {
+	if got.exit != 0 && !failsOnlyForRemovedKeys(got) {
 		return
 	}
 	m.file = file
@@ -262,19 +268,21 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		}
 	}
 	index := m.Index
-	if m.runAdmin(t, line, input).exit != 0 || m.Index != index {
-		t.Fatal("the second run has failed or changed something")
+	if m.runAdmin(t, line, input).exit != got.exit || m.Index != index {
+		t.Fatal("the second run has another exit status, or has changed something")
 	}
+}
+
+func failsOnlyForRemovedKeys(sync callResult) bool {
+	return strings.Contains(sync.out, `"in_doubt":[]`) && strings.Contains(sync.err, "lists a removed key")
 }
 
 // checkLeaversAndDoubts checks a sync that has run to its end. No key outside the file logs in or has a session. An
 // account in doubt has gained nothing, unless a proposal was refused midway.
 func (m *accessModel) checkLeaversAndDoubts(t *rapid.T, before *fsm.State, file map[id.Fingerprint]string, got callResult) {
-	var result struct {
-		InDoubt []teamDoubtJSON `json:"in_doubt"`
-	}
-	if err := json.Unmarshal([]byte(got.out), &result); err != nil || got.exit != min(len(result.InDoubt), 1) {
-		t.Fatalf("exit %d does not match the accounts in doubt: %v", got.exit, err)
+	var result teamSyncJSON
+	if err := json.Unmarshal([]byte(got.out), &result); err != nil || got.exit != min(len(result.InDoubt)+len(result.StaysOut), 1) {
+		t.Fatalf("exit %d does not match the accounts in doubt and the removed keys: %v", got.exit, err)
 	}
 	if m.State.Settings().Get(setting.Allowlist) != 1 {
 		t.Fatal("the allowlist is off")

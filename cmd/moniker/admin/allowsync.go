@@ -21,9 +21,10 @@ import (
 
 // allowSyncJSON is the output of `allow sync`.
 type allowSyncJSON struct {
-	Changes   []changeJSON `json:"changes"`
-	Unchanged int          `json:"unchanged"`
-	DryRun    bool         `json:"dry_run"`
+	Changes   []changeJSON     `json:"changes"`
+	Unchanged int              `json:"unchanged"`
+	DryRun    bool             `json:"dry_run"`
+	StaysOut  []removedKeyJSON `json:"stays_out"`
 }
 
 // allowSyncPlan is what `allow sync` would do in the current state.
@@ -47,7 +48,8 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 		"notes. Nothing is changed if the file has no key, if one line is damaged, or if\n" +
 		"the list would exceed its limit. A run that finds no difference is not in the\n" +
 		"audit log. A line that can admit nobody is skipped, and the exit status is 1 if\n" +
-		"its key leaves the list.\n\n" +
+		"its key leaves the list. The status is also 1 while the file lists a key that\n" +
+		"was removed from its user. In both cases, all other changes are made.\n\n" +
 		"The command does not turn the allowlist on. After a restore it resumes logins,\n" +
 		"even if it finds no difference."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
@@ -96,7 +98,10 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 	}
 	c.printWarnings(plan.warnings)
 	c.warnIfAllowlistUnused()
-	return cmp.Or(err, c.showAllowSyncResult(answer), plan.leftOutError())
+	if err := cmp.Or(err, c.showAllowSyncResult(answer)); err != nil {
+		return err
+	}
+	return c.lastError(removedKeysError(answer.StaysOut), plan.leftOutError())
 }
 
 func (c *call) resumeLoginsAfterSync(ctx context.Context) error {
@@ -163,6 +168,7 @@ func (c *call) confirmOverridingTeam(ctx context.Context, l keyList, keys []pubk
 // also returns a warning for each given key that will still be blocked, and for each other key that will still be
 // admitted.
 func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJSON, warnings []string) {
+	plan.StaysOut = []removedKeyJSON{}
 	var entries []id.Identity // in the order of the file
 	wanted, inFile := map[id.Identity]pubkey.Key{}, map[id.Fingerprint]bool{}
 	for _, k := range keys {
@@ -172,6 +178,8 @@ func diffAllowlist(s *fsm.State, l keyList, keys []pubkey.Key) (plan allowSyncJS
 		who, admitted := s.Keys().Who(k.Print)
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, userLabel(s, who)))
+			user, _ := s.Users().Get(who)
+			plan.StaysOut = append(plan.StaysOut, removedKeyJSON{nullString(user.Nick), k.Print})
 			continue
 		}
 		entry := l.entryForKey(s, k.Print)

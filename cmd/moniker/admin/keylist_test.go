@@ -232,7 +232,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 	index := f.Index
 	expectExactOutput(t, f.runWithStdin("allow sync --dry-run", file...), 0, difference+" This was a dry run, so nothing was changed.\n", "")
 	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", file...), 0,
-		`{"changes":[{"change":"removed","key":"`+c.fingerprint+`","identity":"`+c.fingerprint+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true}`)
+		`{"changes":[{"change":"removed","key":"`+c.fingerprint+`","identity":"`+c.fingerprint+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true,"stays_out":[]}`)
 	expectOutputContains(t, f.runWithStdin("allow sync"), 2, "has no key")
 	expectOutputContains(t, f.runWithStdin("allow sync", "# nobody", ""), 2, "has no key")
 	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "<html>"), 2, "line 2")
@@ -255,7 +255,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 		t.Errorf("the record has %s", got)
 	}
 	index = f.Index
-	expectExactOutput(t, f.runWithStdin("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false}`+"\n", "")
+	expectExactOutput(t, f.runWithStdin("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false,"stays_out":[]}`+"\n", "")
 	if f.Index != index {
 		t.Error("the second run has proposed something")
 	}
@@ -269,7 +269,7 @@ func TestAllowlistSyncNamesOperatorsOutsideFileAndRemovedKeysInIt(t *testing.T) 
 	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
 		"0 added, 1 removed", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.runArgs("key", "remove", "mallory", phone.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 1,
 		"0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
 	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != keyFingerprint("laptop").Own() {
 		t.Errorf("the list is %+v", all)
@@ -303,8 +303,8 @@ func TestSecondKeyIsNotParsedAsComment(t *testing.T) {
 	expectOutputContains(t, f.runArgs("allow", "add", a.fingerprint, "team.keys"), 2, "looks like a file")
 	expectOutputContains(t, f.runArgs(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
 	expectOutputContains(t, f.runArgs("operator", "remove", "# interns\n# none", b.fingerprint, c.line), 0, "removed  "+b.fingerprint, "removed  "+c.fingerprint)
-	expectOutputContains(t, f.runWithStdin("allow add", a.line+"\r"+b.line+"\r", c.line), 0, "added   "+a.fingerprint, "added   "+b.fingerprint)
-	expectOutputContains(t, f.runArgs("allow", "remove", a.line+"\r"+b.line+"\n"), 0, "removed  "+a.fingerprint, "removed  "+b.fingerprint)
+	expectOutputContains(t, f.runWithStdin("allow add", a.line+"\r"+b.line+"\r", c.line), 2, "has another key")
+	expectOutputContains(t, f.runArgs("allow", "remove", a.line+"\r"+b.line+"\n"), 2, "has another key")
 }
 
 func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
@@ -344,11 +344,13 @@ func TestAllowlistSyncDoesNotAdmitRemovedKey(t *testing.T) {
 	f, lost, other := newAuditedCluster(t), generateKey("lost"), generateKey("other")
 	f.runArgs("key", "add", "mallory", lost.line)
 	f.runArgs("key", "remove", "mallory", lost.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", lost.line, other.line), 0, "1 added", "was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync", lost.line, other.line), 1, "1 added", "was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", lost.line, other.line), 1,
+		`"stays_out":[{"nick":"mallory","key":"`+lost.fingerprint+`"}]`)
 	expectOutputContains(t, f.runWithStdin("allow sync", lost.line), 1, "every key of the file was removed")
 	f.runArgs("key", "add", "mallory", generateKey("new").line)
 	expectOutputContains(t, f.runArgs("key", "remove", "mallory", string(mallory)), 0)
-	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory), other.line), 0, "0 added", "was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory), other.line), 1, "0 added", "was removed from mallory")
 	if _, listed := f.State.Bans().Allowance(mallory); listed {
 		t.Error("mallory is on the list")
 	}

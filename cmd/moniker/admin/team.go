@@ -44,18 +44,20 @@ status is then 1 if its user has no other line or loses a key.
 
 Afterwards only the keys in the file log in, and only members are operators.
 A key that is deleted while its user keeps another is out for good, with its
-certificates, unless you run "key add". A user who is deleted keeps their
-messages. A user who is named without a usable key keeps their keys, except
-after a restore.
+certificates, unless you run "key add". The exit status is 1 while the file
+lists such a key. A user who is deleted keeps their messages. A user who is
+named without a usable key keeps their keys, except after a restore.
 
 An account continues unasked while its nickname and one working key stay. The
-command asks about a return, a rename, and all keys being replaced. An account
-with an open question or a conflict gains nothing, and the exit status is 1.
-All other changes are made, including every removal.
+command asks about a return or a rename. Only --confirm or --yes replaces all
+keys of an account. An account with an open question or a conflict gains
+nothing, and the exit status is 1. All other changes are made, including every
+removal.
 
-Nothing is changed if the file cannot be parsed, or if you answer no. A sync
-that locks out most members, or takes your own rights, needs your consent as a
-whole. Over SSH, give the file as < FILE.`
+Nothing is changed if the file cannot be parsed, if it has more keys than the
+setting limit.allowed, or if you answer no. A sync that locks out most members,
+or takes your own rights, needs your consent as a whole. Over SSH, give the file
+as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
 	sync.Flags().StringSliceVar(&confirmed, "confirm", nil, "agree to the question about the account `NAME`; can be repeated")
 	sync.Flags().BoolVar(&c.yes, "yes", false, "agree to every question; do not use it in a job")
@@ -70,6 +72,13 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 		_, users, err = readList(r, "standard input", team.Parse)
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	c.node.View(func(s *fsm.State) { err = team.CheckLength(s, users) })
+	if err != nil {
+		return nil, err
+	}
 	var keys []pubkey.Key
 	for _, user := range users {
 		for _, reason := range user.Skipped {
@@ -81,7 +90,7 @@ func (c *call) readTeamFile(cmd *cobra.Command, args []string) (users []*team.Us
 		}
 	}
 	c.warnOfIgnoredFields(keys)
-	return users, err
+	return users, nil
 }
 
 func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []string, dry bool) error {
@@ -100,7 +109,7 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []
 	if dry && !c.yes && plan.Lockout.NeedsConsent() {
 		defer c.printWarnings([]string{"Without consent nothing would be changed, because " + describeLockout(plan.Lockout)})
 	}
-	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, leftOut: plan.LeftOut, dry: dry}
+	result := teamResult{users: users, changes: plan.Changes(), doubts: plan.Doubts, leftOut: plan.LeftOut, staysOut: plan.StaysOut, dry: dry}
 	if dry || (len(result.changes) == 0 && len(c.findSessionsNotOnAllowlist()) == 0) {
 		return c.showTeamResult(result)
 	}
@@ -145,7 +154,7 @@ func (c *call) planTeamSync(ctx context.Context, users []*team.User, caller team
 // It stops at a command without an answer. The removals would otherwise lock out a member whose new key is still
 // missing, and take rights that no repetition returns.
 func (c *call) applyTeamPlan(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (teamResult, error) {
-	r := teamResult{users: users, leftOut: plan.LeftOut}
+	r := teamResult{users: users, leftOut: plan.LeftOut, staysOut: plan.StaysOut}
 	var err error
 	for _, group := range [][]team.Change{plan.Nicks, plan.Additions} {
 		// an account gains nothing more after a refusal

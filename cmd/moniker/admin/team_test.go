@@ -72,7 +72,7 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 5 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
-	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false,"in_doubt":[]}`)
+	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false,"in_doubt":[],"stays_out":[]}`)
 	expectOutputContains(t, f.run(0, "nick show ann"), 0, "does not expire")
 	f.advanceTime(time.Second)
 	f.mustApply(0, fsm.Tick{})
@@ -187,6 +187,9 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		f.expectNoChange(teamRequest("--dry-run --yes", file), 0, wantMessage, "You have agreed")
 		r := teamRequest("", file)
 		r.Ask = answerWith("y")
+		if strings.HasPrefix(wantMessage, "new keys") {
+			r.Args = append(r.Args, "--confirm", strings.Fields(c.pair)[0])
+		}
 		expectOutputContains(t, f.runRequest(r), 0)
 		if got := f.loginIdentity(strings.Fields(c.pair)[1]); got != c.account {
 			t.Errorf("%s: the key logs in as %q", c.pair, got)
@@ -224,7 +227,7 @@ func TestRemovedKeyInFileDoesNotBlockTeamSync(t *testing.T) {
 	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
 	expectOutputContains(t, f.runArgs("key", "remove", "ann", generateKey("lost").fingerprint), 0)
 	advice := "key add ann " + generateKey("lost").fingerprint
-	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out", advice)
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 1, "line 2 was removed from ann, and stays out", advice)
 	if f.loginIdentity("lost") != "" || f.loginIdentity("desk") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
@@ -302,15 +305,16 @@ func TestTeamSyncOpensRestoredServerOnlyAfterItsRemovals(t *testing.T) {
 
 func TestTeamSyncIgnoresAnswerIfQuestionHasChanged(t *testing.T) {
 	f := newAuditedCluster(t)
-	f.run(0, "nick reserve ann "+newKey)
-	r := teamRequest("", teamFile("mallory one", "ann two"))
+	f.syncTeam("", "ann one", "ben two", "zed zed")
+	f.syncTeam("--yes", "zed zed")
+	r := teamRequest("", teamFile("ann one", "ben two", "zed zed"))
 	r.Ask = func(context.Context, string) (string, error) {
-		f.run(0, "nick release ann")
-		f.run(0, "nick reserve ann "+string(keyFingerprint("other")))
+		f.run(0, "nick release ben")
+		f.run(0, "nick reserve bert "+string(keyFingerprint("two")))
 		return "y", nil
 	}
-	expectOutputContains(t, f.runRequest(r), 1, "ann was not changed")
-	if f.loginIdentity("one") != mallory || f.loginIdentity("two") != "" {
+	expectOutputContains(t, f.runRequest(r), 1, "ben was not changed")
+	if f.loginIdentity("one") == "" || f.loginIdentity("two") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
 }

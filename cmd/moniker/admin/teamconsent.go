@@ -15,18 +15,22 @@ import (
 )
 
 // obtainTeamConsent asks a plan's questions at a terminal, and returns the plan to apply. Without an answer, the
-// accounts stay in doubt. It returns an error if the operator declines, or has not agreed to a lockout that needs consent.
+// accounts stay in doubt, and so does an account that needs --confirm. It returns an error if the operator declines, or
+// has not agreed to a lockout that needs consent.
 func (c *call) obtainTeamConsent(ctx context.Context, users []*team.User, caller team.Caller, plan team.Plan) (team.Plan, error) {
 	questions := questionsOf(plan.Doubts)
 	if len(questions) == 0 && !plan.Lockout.NeedsConsent() {
 		return plan, nil
+	}
+	if plan.Lockout.NeedsConsent() && slices.ContainsFunc(questions, needsName) { // a yes would take the old keys, and admit no new key
+		return plan, c.refuseLockout(ctx, users, caller, plan)
 	}
 	var agreed team.Lockout
 	err := c.ask(ctx, teamPrompt(plan), "Continue? [y/N] ", "y", "yes")
 	switch {
 	case err == nil:
 		agreed = plan.Lockout
-		plan, err = c.planTeamSync(ctx, users, caller, questions)
+		plan, err = c.planTeamSync(ctx, users, caller, slices.DeleteFunc(questions, needsName))
 	case errors.Is(err, errNoAnswer):
 		if c.Width > 0 {
 			fmt.Fprintln(c.Stdout) // the cursor is still after the question
@@ -41,7 +45,7 @@ func (c *call) obtainTeamConsent(ctx context.Context, users []*team.User, caller
 	return plan, err
 }
 
-// teamPrompt returns all that an answer of yes agrees to.
+// teamPrompt returns all that an answer of yes agrees to, and names the accounts that it does not admit.
 func teamPrompt(plan team.Plan) *cli.Error {
 	lines := describeDoubts(plan.Doubts)
 	if plan.Lockout.NeedsConsent() {
@@ -51,6 +55,11 @@ func teamPrompt(plan team.Plan) *cli.Error {
 	for _, change := range plan.Removals {
 		if change.Kind == team.Left {
 			lines = append(lines, "The file also removes "+change.Nick+".")
+		}
+	}
+	for _, d := range plan.Doubts {
+		if d.NeedsName {
+			lines = append(lines, "Even after a yes, "+d.Nick+" stays out. If this is the same person, answer no and add: "+confirmOption(d))
 		}
 	}
 	lines = append(lines, "Answer no to change nothing. After "+render.Ago(promptTimeout)+" without an answer, all other changes are made.")
@@ -80,6 +89,8 @@ func questionsOf(doubts []team.Doubt) []team.Doubt {
 	return slices.DeleteFunc(slices.Clone(doubts), func(d team.Doubt) bool { return !d.Question })
 }
 
+func needsName(d team.Doubt) bool { return d.NeedsName }
+
 func describeLockout(l team.Lockout) string {
 	var effects []string
 	if l.Caller {
@@ -103,10 +114,12 @@ func describeDoubts(doubts []team.Doubt) (lines []string) {
 func confirmHint(doubts []team.Doubt) string {
 	var options []string
 	for _, d := range questionsOf(doubts) {
-		options = append(options, "--confirm "+cli.QuoteArg(d.Nick))
+		options = append(options, confirmOption(d))
 	}
 	if len(options) == 0 {
 		return ""
 	}
 	return "To agree, repeat the command with: " + strings.Join(options, " ")
 }
+
+func confirmOption(d team.Doubt) string { return "--confirm " + cli.QuoteArg(d.Nick) }

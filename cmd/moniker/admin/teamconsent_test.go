@@ -82,3 +82,44 @@ func TestFirstSyncThatLocksOutMostListedUsersNeedsConsent(t *testing.T) {
 	f.expectNoChange(teamRequest("", teamFile("vera vera")), 1, "lock out 3 of 3 users", "admin allow list")
 	expectOutputContains(t, f.syncTeam("", "ann ann", "ann phone"), 0, "key removed")
 }
+
+func TestAnswerOfYesGivesNoAccountToOnlyNewKeys(t *testing.T) {
+	for name, lines := range map[string][]string{
+		"ben":  {"ben new"},
+		"bert": {"bert lost", "bert new"}, // a removed key names the account, but cannot log in
+	} {
+		f := newAuditedCluster(t)
+		f.syncTeam("", "ann ann", "ben ben", "ben lost", "cy cy", "dee dee")
+		f.syncTeam("", "ann ann", "ben ben", "dee dee")
+		file := teamFile(append(lines, "ann ann", "cy cy", "dee dee")...)
+		r := teamRequest("", file)
+		r.Ask = func(_ context.Context, shown string) (string, error) {
+			if !strings.Contains(shown, "Even after a yes, "+name+" stays out") || strings.Contains(shown, "cy stays out") {
+				t.Errorf("the question is %q", shown)
+			}
+			return "y", nil
+		}
+		expectOutputContains(t, f.runRequest(r), 1, "repeat the command with: --confirm "+name+"\n")
+		if f.loginIdentity("new") != "" || f.loginIdentity("ben") != "" || f.loginIdentity("cy") == "" {
+			t.Errorf("after a yes for %s, the list is %v", name, f.State.ListedKeys())
+		}
+		f.runRequest(teamRequest("--confirm "+name, file))
+		if got := f.loginIdentity("new"); got != keyFingerprint("ben").Own() {
+			t.Errorf("after --confirm %s, the new key logs in as %q", name, got)
+		}
+	}
+}
+
+func TestLockoutWithOnlyNewKeysIsRefusedWithoutQuestion(t *testing.T) {
+	f := newTeamOfThree(t)
+	request := func(options string) sshfront.AdminRequest {
+		r := teamRequest(options, teamFile("ann one", "ben two", "cy cy"))
+		r.Ask = func(_ context.Context, shown string) (string, error) {
+			t.Errorf("the sync asks %q", shown)
+			return "y", nil
+		}
+		return r
+	}
+	f.expectNoChange(request(""), 1, "lock out 2 of 3 users", "--confirm ann --confirm ben")
+	expectOutputContains(t, f.runRequest(request("--confirm ann --confirm ben")), 0, "The team has 3 users")
+}

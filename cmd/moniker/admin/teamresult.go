@@ -12,11 +12,12 @@ import (
 
 // teamSyncJSON is the output of `team sync`.
 type teamSyncJSON struct {
-	Changes []teamChangeJSON `json:"changes"`
-	Users   int              `json:"users"` // number of users with a key in the team file
-	Keys    int              `json:"keys"`
-	DryRun  bool             `json:"dry_run"`
-	InDoubt []teamDoubtJSON  `json:"in_doubt"`
+	Changes  []teamChangeJSON `json:"changes"`
+	Users    int              `json:"users"` // number of users with a key in the team file
+	Keys     int              `json:"keys"`
+	DryRun   bool             `json:"dry_run"`
+	InDoubt  []teamDoubtJSON  `json:"in_doubt"`
+	StaysOut []removedKeyJSON `json:"stays_out"`
 }
 
 type teamDoubtJSON struct {
@@ -34,11 +35,12 @@ type teamChangeJSON struct {
 
 // teamResult is the outcome of a sync or dry run.
 type teamResult struct {
-	users   []*team.User
-	changes []team.Change
-	doubts  []team.Doubt // at most one for each nickname
-	leftOut []string     // the nicknames that have a skipped line and lose a key
-	dry     bool
+	users    []*team.User
+	changes  []team.Change
+	doubts   []team.Doubt // at most one for each nickname
+	leftOut  []string     // the nicknames that have a skipped line and lose a key
+	staysOut []team.RemovedKey
+	dry      bool
 }
 
 func (r *teamResult) isInDoubt(name string) bool {
@@ -54,7 +56,7 @@ func (r *teamResult) addDoubts(doubts ...team.Doubt) {
 }
 
 func (r *teamResult) toJSON() teamSyncJSON {
-	j := teamSyncJSON{Changes: []teamChangeJSON{}, DryRun: r.dry, InDoubt: []teamDoubtJSON{}}
+	j := teamSyncJSON{Changes: []teamChangeJSON{}, DryRun: r.dry, InDoubt: []teamDoubtJSON{}, StaysOut: removedKeysToJSON(r.staysOut)}
 	for _, user := range r.users {
 		if len(user.Keys) > 0 {
 			j.Users++
@@ -71,7 +73,7 @@ func (r *teamResult) toJSON() teamSyncJSON {
 }
 
 // showTeamResult prints the result of a sync or dry run that has run to its end. It returns an error if an account is
-// left out or in doubt, except for the questions of a dry run.
+// left out or in doubt, except for the questions of a dry run, or if the file lists a removed key.
 func (c *call) showTeamResult(r teamResult) error {
 	j := r.toJSON()
 	if err := c.showTeamChanges(j); err != nil {
@@ -82,7 +84,7 @@ func (c *call) showTeamResult(r teamResult) error {
 	case c.json:
 	case r.dry:
 		fmt.Fprintf(c.Stdout, "The file has %s. This was a dry run, so nothing was changed.\n", size)
-	case len(r.doubts) > 0: // the team differs from the file
+	case len(r.doubts) > 0, len(r.staysOut) > 0: // the team differs from the file
 	case slices.ContainsFunc(r.changes, func(change team.Change) bool { return change.Kind == team.AllowlistOn }):
 		fmt.Fprintf(c.Stdout, "The team has %s.\nThe allowlist is on now, so only these keys can log in.\n", size)
 	case len(r.changes) == 0:
@@ -90,16 +92,19 @@ func (c *call) showTeamResult(r teamResult) error {
 	default:
 		fmt.Fprintf(c.Stdout, "The team has %s.\n", size)
 	}
-	err := c.reportTeamDoubts(r)
-	if len(r.leftOut) > 0 {
-		cli.Print(c.Stderr, err)
-		return cli.Failf("Correct or delete the skipped lines.", "a user with a skipped line loses a key: %s.", strings.Join(r.leftOut, ", "))
-	}
+	doubts := c.reportTeamDoubts(r)
 	if r.dry && !slices.ContainsFunc(r.doubts, func(d team.Doubt) bool { return !d.Question }) {
-		cli.Print(c.Stderr, err)
+		cli.Print(c.Stderr, doubts)
+		doubts = nil
+	}
+	return c.lastError(removedKeysError(j.StaysOut), doubts, r.leftOutError())
+}
+
+func (r *teamResult) leftOutError() error {
+	if len(r.leftOut) == 0 {
 		return nil
 	}
-	return err
+	return cli.Failf("Correct or delete the skipped lines.", "a user with a skipped line loses a key: %s.", strings.Join(r.leftOut, ", "))
 }
 
 // reportTeamDoubts returns an error that names the accounts in doubt, or nil if there are none. If there are several,

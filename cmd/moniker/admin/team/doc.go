@@ -15,7 +15,8 @@
 //
 // An account with a conflict (doubt.go), an unanswered question (question.go) or no room under a limit (limits.go) is
 // in doubt. It gains no key, nickname or access, and holds up neither other accounts nor any removal. Only a plan
-// that locks out most of the team, or its caller, needs consent as a whole (lockout.go).
+// that locks out most of the team, or its caller, needs consent as a whole (lockout.go). A file with more keys than
+// the allowlist can hold gets no plan at all (CheckLength).
 //
 // A plan adds keys before it removes any, because a user's last key cannot be removed. If a plan is only partly
 // applied, a new plan for the same file contains the remaining changes.

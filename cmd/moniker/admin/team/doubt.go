@@ -17,6 +17,9 @@ type Doubt struct {
 	Reason   string // a clause that can follow "because"
 	Advice   string // may be empty or have several lines
 	Question bool   // the operator's consent resolves the doubt
+	// NeedsName is set for a question whose account would pass to only new keys. These may be another person's, so a yes
+	// at a terminal is no consent. The operator must confirm the nickname.
+	NeedsName bool
 
 	identity id.Identity
 }

@@ -3,13 +3,37 @@ package team
 import (
 	"fmt"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/text/render"
 )
 
 // bytesPerRow is an upper bound on the size of one key, or of one nickname and its user record, as charged against
 // the limit.all.people.bytes setting.
 const bytesPerRow = 2500
+
+// CheckLength returns an error if a file has more keys, or more skipped lines, than the allowlist can hold. A plan for
+// that file could put thousands of accounts in doubt. A file that is no longer than the present list passes even a
+// lowered limit, so that it can still remove keys.
+func CheckLength(s *fsm.State, users []*User) error {
+	var lines, keys, skipped int
+	for _, user := range users {
+		lines += len(user.Keys) + len(user.Skipped)
+		skipped += len(user.Skipped)
+		for _, k := range user.Keys {
+			if _, valid := s.Keys().Who(k.Print); valid { // a removed key takes no room
+				keys++
+			}
+		}
+	}
+	limit := s.Settings().Get(setting.LimitAllowed)
+	if max(keys, skipped) <= max(int(limit), s.Bans().AllowedLen()) {
+		return nil
+	}
+	return cli.Failf(fmt.Sprintf("To allow more: moniker admin setting set %s %d", setting.LimitAllowed, lines),
+		"nothing was changed, because the file has %s entries, and the limit is %s.", render.Thousands(int64(lines)), render.Thousands(limit))
+}
 
 // demand is what an account adds to an amount that a setting limits.
 type demand struct {

@@ -47,9 +47,16 @@ type Plan struct {
 	Nicks, Additions, Removals, Enforcement []Change
 
 	Lockout  Lockout
-	Doubts   []Doubt  // the accounts that gain nothing, in the order of the file
-	LeftOut  []string // the nicknames that have a skipped line and lose a key
-	Warnings []string // access and privileges that are not apparent from the file
+	Doubts   []Doubt      // the accounts that gain nothing, in the order of the file
+	StaysOut []RemovedKey // the keys in the file that were removed from their accounts
+	LeftOut  []string     // the nicknames that have a skipped line and lose a key
+	Warnings []string     // access and privileges that are not apparent from the file
+}
+
+// RemovedKey is a key that a file lists, although it was removed from its account.
+type RemovedKey struct {
+	Nick string
+	Key  id.Fingerprint
 }
 
 // Changes returns all changes in the order in which they are applied.
@@ -61,8 +68,8 @@ func (p Plan) Changes() []Change {
 type Caller struct {
 	Identity  id.Identity    // the operator's identity; empty if the command came through the node's local socket
 	Key       id.Fingerprint // the key that the operator logged in with; empty for the local socket
-	Yes       bool           // the operator has answered all questions with yes
-	Confirmed []string       // the nicknames whose questions the operator has answered with yes
+	Yes       bool           // the operator has agreed to all questions in advance
+	Confirmed []string       // the nicknames whose questions the operator has agreed to
 }
 
 // NewPlan computes the changes that sync the cluster to the users of a team file. Key comments become allowlist notes,
@@ -147,7 +154,7 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 		return doubt
 	}
 	var removed []string
-	a.keys, removed = a.withoutRemovedKeys(p.state)
+	a.keys, removed = p.excludeRemovedKeys(a)
 	if len(a.keys) == 0 {
 		advice := append(removed, "Then repeat the command with: --confirm "+cli.QuoteArg(a.name.Display))
 		return a.doubtf(joinLines(advice...), "the file has only keys that were removed from %s", describeUser(p.state, a.identity))
@@ -180,9 +187,10 @@ func (p *planner) preserveAccess(a account, room budget) {
 	}
 }
 
-// withoutRemovedKeys returns the account's keys that can be admitted, and a notice for each of the others. A removed
-// key may be stolen, so no sync brings it back, even with consent.
-func (a account) withoutRemovedKeys(s *fsm.State) (keys []pubkey.NamedKey, notices []string) {
+// excludeRemovedKeys returns the account's keys that can be admitted. It adds each of the others to StaysOut, and
+// returns a notice for it. A removed key may be stolen, so no sync brings it back, even with consent.
+func (p *planner) excludeRemovedKeys(a account) (keys []pubkey.NamedKey, notices []string) {
+	s := p.state
 	owner := string(a.identity)
 	if a.isInTeam(s) {
 		owner = a.name.Display
@@ -192,6 +200,7 @@ func (a account) withoutRemovedKeys(s *fsm.State) (keys []pubkey.NamedKey, notic
 			keys = append(keys, k)
 			continue
 		}
+		p.StaysOut = append(p.StaysOut, RemovedKey{Nick: a.name.Display, Key: k.Print})
 		notices = append(notices, fmt.Sprintf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
 			"To admit it again: %s", k.Line, describeUser(s, a.identity), keyAddCommand(owner, k.Print)))
 	}

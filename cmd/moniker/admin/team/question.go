@@ -7,7 +7,8 @@ import (
 )
 
 // question returns the doubt that only the operator's consent resolves, or nil. An existing account continues unasked
-// while its nickname and one working key stay. Any other change could give it to another person.
+// while its nickname and one working key stay. Any other change could give it to another person. The account's keys must
+// not include removed keys.
 func (a account) question(s *fsm.State) *Doubt {
 	var doubt *Doubt
 	switch user := describeUser(s, a.identity); {
@@ -24,5 +25,6 @@ func (a account) question(s *fsm.State) *Doubt {
 		doubt = a.doubtf(a.nickOwnerHint(s), "only new keys would get the account of %s, with its rights, rooms and direct messages", user)
 	}
 	doubt.Question = true
+	doubt.NeedsName = !a.listsKeyOf(s, a.identity)
 	return doubt
 }
