@@ -17,8 +17,11 @@ type intendedBreak struct {
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
 func intendedBreaks() []intendedBreak {
 	const heir = "`heir`"
+	const removedKey = "lists a key that was removed"
 	return []intendedBreak{
 		{"calls.txt", "ssh HOST send --call pager too soon", "no interval between calls"},
+		{"calls.txt", "the principal returns: moniker admin team sync $file -o json", removedKey},
+		{"calls.txt", "the principal returns: moniker admin team sync $file --confirm cora -o json", removedKey},
 		{"goclient.txt", "client.Place.Heir", "`Place.Heir`"},
 		{"requests.txt", `08 {"do":"rooms"}`, heir},
 		{"requests.txt", `09 {"do":"rooms","room":"#ops"}`, heir},

@@ -98,7 +98,7 @@ func (s *teamScenario) replaceLostKey() {
 
 	// Syncing an outdated team file does not restore the lost key.
 	s.addDevices("bob-laptop")
-	if r := s.syncTeam("--yes").Want(s.t, exitOK, "as before"); !strings.Contains(r.Err, "moniker admin key add bob SHA256:") {
+	if r := s.syncTeam("--yes").Want(s.t, exitRefused, "lists a removed key"); !strings.Contains(r.Err, "moniker admin key add bob SHA256:") {
 		s.t.Errorf("there is no warning of the lost key: %s", r)
 	}
 	s.removeDevices("bob-laptop")
