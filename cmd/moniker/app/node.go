@@ -14,9 +14,11 @@ import (
 	"moniker/cmd/moniker/backup/backupset"
 	"moniker/cmd/moniker/backup/nodebackup"
 	"moniker/cmd/moniker/backup/recovery"
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/cmd/moniker/node/monitor"
+	"moniker/cmd/moniker/node/nodelog"
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -74,11 +76,28 @@ func newNode(p *nodeDeps) (*cluster.Node, error) {
 	return n, nil
 }
 
+// chooseBackupDir returns the directory for scheduled backups, or "" if the node takes none. It announces a directory
+// that no option names, because the backups there have all messages and the host key.
+func chooseBackupDir(c config.Config, r datadir.Record, bootstrapped bool, out *nodelog.Reporter) string {
+	sibling, err := c.SiblingBackupDir(r, bootstrapped)
+	switch {
+	case err != nil:
+		out.Log.Warn("this node takes no backups until it gets --backup-dir", "reason", err)
+	case sibling != "":
+		out.Announce("Backups with all messages go to %s. To change that: --backup-dir DIR, or off", cli.Path(sibling))
+		return sibling
+	case r.BackupDir == "" && (c.BackupEvery != "" || c.BackupKeep != ""):
+		out.Log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
+	}
+	return r.BackupDir
+}
+
 // newBackupService returns the node's backup service, and adds its metrics.
 func newBackupService(p nodeDeps, node *cluster.Node) nodebackup.Service {
 	p.metrics.Add(func() []monitor.Metric { return monitor.BackupMetrics(p.backupStats.Values()) })
 	return nodebackup.New(node, nodebackup.Config{
-		DataDir: p.dataDir, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
+		DataDir: p.dataDir, Record: p.record, BackupDir: p.backupDir,
+		Release: buildVersion(), Now: p.clock.Now, Stats: p.backupStats, Logger: p.log.Named("backup"),
 	})
 }
 

@@ -78,6 +78,7 @@ const serveHelp = `Run a node. The same command line works for the first start a
 --init runs a single server on port 2222. Its data directory is moniker/node in
 ~/.local/share or your system's equivalent, where serve and admin find it
 without --dir. The data directory remembers the options for the next start.
+Daily backups go to a new directory beside it, here moniker/node.backups.
 
 A new server admits nobody. ` + "`moniker admin team sync FILE`" + ` admits your team,
 and ` + "`moniker admin setting set allowlist 0`" + ` makes the server public.
@@ -164,6 +165,7 @@ func serveWithFlags(ctx context.Context, c config.Config, s cmdio.Streams, token
 	if fd == 0 {
 		c.ReadSecretsFromEnv()
 		c.DefaultBackupDir = config.Getenv(config.DefaultBackupDirVariable)
+		c.SiblingBackups = true
 	} else {
 		c.Stderr = nil // the demo that started this node reads the log file instead
 		var stop func()

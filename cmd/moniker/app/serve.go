@@ -48,6 +48,7 @@ type nodeDeps struct {
 
 	hostKeys    *datadir.HostKeySigners
 	backupStats *backupset.Stats
+	backupDir   string // directory for scheduled backups; empty if the node takes none
 }
 
 // Serve runs a node until ctx is done or the node must stop. It locks the data directory and tries every port first,
@@ -91,9 +92,6 @@ func serve(ctx context.Context, c config.Config) (err error) {
 	defer func() { out.Close(err) }()
 	for _, warning := range warnings {
 		out.Log.Warn(warning)
-	}
-	if r.BackupDir == "" && (c.BackupEvery != "" || c.BackupKeep != "") {
-		out.Log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
 	}
 	if dropped := c.DroppedOptions(prev, r); len(dropped) > 0 {
 		out.Log.Warn("options of the last start are ignored, because a command line with --peers is complete: " + strings.Join(dropped, " "))
@@ -155,9 +153,11 @@ func serveDataDir(ctx context.Context, c config.Config, f *datadir.Directory, pr
 	}
 	p.metricsListener = metricsListener
 	f.Remove(datadir.InitRefusedFile)
-	if p.record.Bootstrapped && r.Cluster != p.record.Cluster {
+	bootstrapped := p.record.Bootstrapped && r.Cluster != p.record.Cluster
+	if bootstrapped {
 		p.log.Info("created a new cluster", "cluster", p.record.Cluster)
 	}
+	p.backupDir = chooseBackupDir(c, p.record, bootstrapped, out)
 	p.hints = c.JoinTargets(p.record)
 	join, err := startJoinTargetCheck(ctx, p.hints, p)
 	if err != nil {

@@ -31,12 +31,13 @@ const ( // quorumTimeout is how long a scheduled backup waits for a quorum, so t
 
 // Config describes the node whose backups are made.
 type Config struct {
-	DataDir *datadir.Directory
-	Record  datadir.Record
-	Release string // release version to write to the header of each backup
-	Now     func() time.Time
-	Stats   *backupset.Stats
-	Logger  hclog.Logger
+	DataDir   *datadir.Directory
+	Record    datadir.Record
+	BackupDir string // directory for scheduled backups, which may differ from that of Record; empty disables them
+	Release   string // release version to write to the header of each backup
+	Now       func() time.Time
+	Stats     *backupset.Stats
+	Logger    hclog.Logger
 }
 
 // Service creates a node's backups, both on a schedule and for `admin backup`.
@@ -95,10 +96,10 @@ func (b Service) RecordResult(succeeded bool) {
 	}
 }
 
-// RunSchedule waits until the node is ready, and then writes scheduled backups to --backup-dir until ctx is done.
+// RunSchedule waits until the node is ready, and then writes scheduled backups until ctx is done.
 func (b Service) RunSchedule(ctx context.Context) {
 	r, log := b.config.Record, b.config.Logger
-	if r.BackupDir == "" {
+	if b.config.BackupDir == "" {
 		return
 	}
 	every, keep, err := config.BackupSchedule(r)
@@ -113,10 +114,10 @@ func (b Service) RunSchedule(ctx context.Context) {
 		return
 	}
 	(&backupset.Schedule{
-		Dir: r.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
+		Dir: b.config.BackupDir, Interval: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, StartJitter: min(every/10, maxStartJitter),
 		Sync: b.catchUp, Write: b.writeWithArchive, Read: readArchiveCoverage, Now: b.config.Now, Stats: b.config.Stats, Log: log,
 		CheckSpace: func() error {
-			return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), r.BackupDir)
+			return checkFreeSpace(resources.FreeDiskBytes, b.node.Space().LeftByBackups(), b.config.DataDir.Dir(), b.config.BackupDir)
 		},
 	}).Run(ctx)
 }

@@ -45,6 +45,8 @@ type Config struct {
 
 	// DefaultBackupDir is the directory for scheduled backups if --backup-dir is neither given nor saved. It may be empty.
 	DefaultBackupDir string
+	// SiblingBackups lets a node without any of these use DIR.backups. See SiblingBackupDir.
+	SiblingBackups bool
 
 	// The node writes to Stdout and Stderr synchronously, so they must not block. See nodelog.AsyncWriter.
 	Stdout io.Writer // receives messages for the operator; may be nil

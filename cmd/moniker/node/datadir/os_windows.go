@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/windows"
 )
@@ -17,3 +18,9 @@ func tryLock(f *os.File) (taken bool, err error) {
 // fileOwner always reports that the owner is unknown. Ownership does not matter on Windows, where new files inherit
 // the permissions of their directory.
 func fileOwner(string) (uid int, usable, ok bool) { return 0, false, false }
+
+// linkOwner always reports that the owner is unknown.
+func linkOwner(string) (uid int, ok bool) { return 0, false }
+
+// IsMountPoint reports whether a directory is the root of a drive. The path must be absolute.
+func IsMountPoint(dir string) bool { return dir == filepath.Dir(dir) }

@@ -45,6 +45,19 @@ func CheckOwnedByCurrentUser(dir, command, input string) error {
 	return cli.Failf(hint, "%s belongs to the user %s, and this command runs as %s.", cli.Path(dir), userName(owner), userName(self))
 }
 
+// ForeignOwner reports whether path belongs to an OS user other than this one and root, and returns that user's name.
+// For a symbolic link, it checks both the link and its target.
+func ForeignOwner(path string) (name string, foreign bool) {
+	isForeign := func(uid int) bool { return uid != 0 && uid != os.Geteuid() }
+	if uid, ok := linkOwner(path); ok && isForeign(uid) {
+		return userName(uid), true
+	}
+	if uid, _, ok := fileOwner(path); ok && isForeign(uid) {
+		return userName(uid), true
+	}
+	return "", false
+}
+
 // userName returns the name of an OS user. If the lookup fails, it returns "#uid", which sudo also accepts.
 func userName(uid int) string {
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
