@@ -44,9 +44,9 @@ func (c *call) messageCommand() *cobra.Command {
 	cmd.Long = "Delete all messages of a user in rooms, also private ones, on every node. WHO is\n" +
 		"a nickname or a key (SHA256:...). A nickname that is not in use means its last\n" +
 		"owner. Direct messages and closed rooms stay as they are: see `person forget`\n" +
-		"and `room delete --closed`." + userKeyHelp
+		"and `room delete --closed`. At a terminal, the command asks first." + userKeyHelp
 	cmd.Flags().StringVar(&onlyRoom, "room", "", "delete only in this room")
-	return cli.Group("message", "delete a user's messages", withOperand(User, cmd))
+	return cli.Group("message", "delete a user's messages", withOperand(User, c.withYesFlag(cmd)))
 }
 
 func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error {
@@ -62,15 +62,24 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 	}
 	var all []id.Identity
 	open := map[string]id.Event{} // maps each open room to the event that created it
-	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, is id.Identity) {
+	gather := func(s *fsm.State, is id.Identity) {
 		all = export.Authors(s, is)
+		clear(open)
 		for _, r := range s.Rooms().Rooms() {
 			if onlyRoom == "" || r.Name == onlyRoom {
 				open[r.Name] = r.Made
 			}
 		}
-	})
+	}
+	found, err := who.resolve(ctx, c.beginChange, gather)
 	if err != nil {
+		return err
+	}
+	warning := cli.Failf("", "this permanently deletes all messages of %s in %s.", found.fullName(), cmp.Or(onlyRoom, "all rooms"))
+	if err := c.confirm(ctx, warning, "Delete them?", func() error {
+		c.node.View(func(s *fsm.State) { gather(s, id.Identity(found.subject)) })
+		return nil
+	}); err != nil {
 		return err
 	}
 	out := messageDeleteJSON{Nick: found.nick, Identity: id.Identity(found.subject)}
