@@ -27,7 +27,7 @@ func (j *requestJob) leave() (requestPlan, error) {
 		return requestPlan{}, err
 	}
 	change, err := c.Leave(c.Place)
-	return requestPlan{change: change, leaves: true}, err
+	return requestPlan{change: change, leaves: true, doneText: change.Note}, err
 }
 
 func (j *requestJob) setTopic() (requestPlan, error) {

@@ -351,13 +351,19 @@ func (s *sendCommand) waitInSlowMode(_ context.Context, d time.Duration) error {
 	return s.session.ensureLoggedIn()
 }
 
-func (c command) join() int { return c.runRoomOperation(chat.Actor.Join, true) }
+func (c command) join() int { return c.runRoomOperation(chat.Actor.Join) }
 
-func (c command) part() int { return c.runRoomOperation(chat.Actor.Leave, false) }
+// part leaves a room. It prints a note only if that has closed the room.
+func (c command) part() int {
+	return c.runRoomOperation(func(a chat.Actor, name string) (chat.Change, error) {
+		a.Place = name // Leave announces every part of a room other than the actor's place
+		return a.Leave(name)
+	})
+}
 
-// runRoomOperation applies an operation to the room named on the command line. If showNote is set, it prints the
-// operation's result text.
-func (c command) runRoomOperation(operation func(chat.Actor, string) (chat.Change, error), showNote bool) int {
+// runRoomOperation applies an operation to the room named on the command line, and prints the operation's result
+// text.
+func (c command) runRoomOperation(operation func(chat.Actor, string) (chat.Change, error)) int {
 	args, exit, ok := c.parseOptions(nil, 1, 1)
 	if !ok {
 		return exit
@@ -372,7 +378,7 @@ func (c command) runRoomOperation(operation func(chat.Actor, string) (chat.Chang
 		}
 		to := s.NewSender("", nil)
 		err := to.Do(c.ctx, func(a chat.Actor) (chat.Change, error) { return operation(a, name) })
-		if err != nil || !showNote || to.Note == nil {
+		if err != nil || to.Note == nil {
 			return err
 		}
 		if note := to.Note(); note != "" {
