@@ -50,8 +50,8 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 		"audit log. A line that can admit nobody is skipped, and the exit status is 1 if\n" +
 		"its key leaves the list. The status is also 1 while the file lists a key that\n" +
 		"was removed from its user. In both cases, all other changes are made.\n\n" +
-		"The command does not turn the allowlist on. After a restore it resumes logins,\n" +
-		"even if it finds no difference."
+		"The command does not turn the allowlist on. After a restore or recovery it\n" +
+		"resumes logins, even if it finds no difference."
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show the difference")
 	return c.withYesFlag(cmd)
 }

@@ -46,7 +46,7 @@ type statusJSON struct {
 	NodesHealthy bool `json:"nodes_healthy"`
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
-	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore
+	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore or recovery
 
 	NoLeaderReason     string               `json:"waits_for_leader,omitempty"` // why the queried node has no leader
 	NotAdmittingReason string               `json:"admits_no_users,omitempty"`  // why the queried node does not admit users yet

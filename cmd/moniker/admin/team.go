@@ -46,7 +46,7 @@ Afterwards only the keys in the file log in, and only members are operators.
 A key that is deleted while its user keeps another is out for good, with its
 certificates, unless you run "key add". The exit status is 1 while the file
 lists such a key. A user who is deleted keeps their messages. A user who is
-named without a usable key keeps their keys, except after a restore.
+named without a usable key keeps their keys, except after a restore or recovery.
 
 An account continues unasked while its nickname and one working key stay. The
 command asks about a return or a rename. Only --confirm or --yes replaces all

@@ -53,7 +53,7 @@ func (h *Host) Trouble() string {
 	return ""
 }
 
-// LoginsSuspended reports whether the node's state admits nobody after a restore.
+// LoginsSuspended reports whether the node's state admits nobody after a restore or recovery.
 func (h *Host) LoginsSuspended() bool { return fsm.Query(h.View, (*fsm.State).LoginsSuspended) }
 
 // OtherNodes returns the introduction followed by the commands for connecting to the other nodes, one per line. The

@@ -11,7 +11,7 @@ import (
 )
 
 // LoginsSuspended refuses a login while fsm.State.LoginsSuspended is true.
-var LoginsSuspended = lang.New("Logins are suspended, because this server was restored from older data. " +
+var LoginsSuspended = lang.New("Logins are suspended, because this server was restored or recovered, and its list of keys may be out of date. " +
 	"An operator must run this on a node: moniker admin team sync FILE")
 
 // Refused explains why the state machine refused a command.

@@ -49,7 +49,7 @@ func (e *NodeError) Unwrap() error { return e.Err }
 // notReadyError is the reason why a node that authenticated the user is temporarily unable to serve the terminal.
 type notReadyError string
 
-// errSuspended is the reason of a node that admits nobody after a restore.
+// errSuspended is the reason of a node that admits nobody after a restore or recovery.
 var errSuspended = notReadyError(texts.LoginsSuspended.Error())
 
 func (e notReadyError) Error() string { return string(e) }

@@ -115,7 +115,7 @@ func TestLibraryWithUnlistedKeyLearnsOfSuspension(t *testing.T) {
 }
 
 func TestChatWaitsThroughSuspension(t *testing.T) {
-	for locale, reason := range map[string]string{"": "Logins are suspended", "zh_CN.UTF-8": "这台服务器是从较早的数据恢复的"} {
+	for locale, reason := range map[string]string{"": "Logins are suspended", "zh_CN.UTF-8": "这台服务器经过了数据恢复"} {
 		fronttest.WithTwoNodes(t, func(f fronttest.TwoNodeFixture) {
 			for _, c := range fronttest.TeamCommands("alice", "bob") {
 				f.MustApply(fakecluster.Incarnation1, c)

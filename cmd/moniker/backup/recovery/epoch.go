@@ -38,14 +38,15 @@ type epochData struct {
 	hostKeys cluster.HostKeys
 	command  string             // the command to record in the audit log
 	staging  *datadir.Directory // staging directory for the new files; nil if not created yet
-	cleared  *retentionCommands // if not nil, the state is outdated: logins are suspended, and its retention periods are cleared and saved here
+	cleared  *retentionCommands // if not nil, the state is outdated: its retention periods are cleared and saved here
 	erased   archival.Batch     // deletions and erasures in the archive that are newer than the state
 }
 
 // beginEpoch makes the node in f the only member of a new cluster, which inherits the state and SSH host keys of an
 // old cluster. The new cluster has its own CA, so it rejects the old cluster's nodes. The new files are verified by
 // reading them back, and then replace the old files atomically. Gaps in the archive remain until an operator
-// backfills them or accepts the loss.
+// backfills them or accepts the loss. Logins to a closed server are suspended, because even the last survivor of a
+// cluster may have missed the removal of a key.
 func beginEpoch(ctx context.Context, f *datadir.Directory, e epochData, errs io.Writer) error {
 	began := time.Now()
 	r := e.record
@@ -64,6 +65,7 @@ func beginEpoch(ctx context.Context, f *datadir.Directory, e epochData, errs io.
 		return err
 	}
 	r.Node = keys.Node.ID()
+	keys.Members = []id.Node{id.Node(r.Node)} // replaces the list of the old cluster, which may be damaged
 	r.Initialised = true
 	r.Level = state.Level()
 	if r, keys, err = datadir.GenerateClusterKeys(r, keys); err != nil {
@@ -80,8 +82,8 @@ func beginEpoch(ctx context.Context, f *datadir.Directory, e epochData, errs io.
 	}
 	if e.cleared != nil {
 		e.cleared.captureAndClear(state)
-		state.SuspendLogins()
 	}
+	state.SuspendLogins()
 	state.RecordAuditEntry(newLocalAuditEntry(e.command, r.Name, began))
 	e.pending.Extend(changes, state)
 	if e.staging == nil {
@@ -189,11 +191,9 @@ func printNextSteps(out io.Writer, dir string, r datadir.Record) {
 }
 
 // printAccessAdvice says if the node in dir admits nobody or any key. The second matters too, because a server may
-// have been closed only after its data was saved.
+// have been closed only after its data was saved. It names the operators in both cases.
 func printAccessAdvice(out io.Writer, dir string, s *fsm.State) {
-	if lines := accesstext.Advice(s, "moniker admin --dir "+cli.QuoteArg(dir)); lines != nil {
-		fmt.Fprintln(out, strings.Join(lines, "\n  "))
-	}
+	fmt.Fprintln(out, strings.Join(accesstext.NewEpoch(s, "moniker admin --dir "+cli.QuoteArg(dir)), "\n  "))
 }
 
 // summarizeContents returns a summary such as "57 names, 1 room, 4,312 messages", given a state and the number of

@@ -41,8 +41,8 @@ func RecoverCommand(s cmdio.Streams) *cobra.Command {
 		"directory. If raft.db is damaged, it uses the newest snapshot, the archive and\n" +
 		"the entries that are still readable. It erases newer messages from the archive,\n" +
 		"so copy the data directory first.\n\n" +
-		"After a recovery from a copy or from damage, a server with an allowlist admits\n" +
-		"nobody until the next `admin team sync` or `admin allow sync`.\n\n" +
+		"A server with an allowlist then admits nobody until the next `admin team sync`\n" +
+		"or `admin allow sync`, because the node may have missed the removal of a key.\n\n" +
 		"If several nodes are left, check each. Recover the node whose last entry has the\n" +
 		"highest term, and among those the highest entry: a longer log of a lower term\n" +
 		"can lack accepted messages. But prefer a node with a complete archive to one\n" +
@@ -54,7 +54,7 @@ func RecoverCommand(s cmdio.Streams) *cobra.Command {
 		"  moniker recover --dir data --from-copy"
 	cli.PathVar(cmd.Flags(), &dir, "dir", "data directory of the node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&fromCopy, "from-copy", false, "the data directory is an older copy: create a new cluster even if the node is the only voter")
+	cmd.Flags().BoolVar(&fromCopy, "from-copy", false, "the data directory is an older copy, or damaged: create a new cluster even if the node is the only voter")
 	return cmd
 }
 
@@ -75,7 +75,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 		return err
 	}
 	defer f.Close()
-	keys, err := f.Keys()
+	hostKeys, err := f.HostKeys() // the other keys are replaced, so they may be damaged
 	if err != nil {
 		return err
 	}
@@ -86,10 +86,11 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	if stored.State.Cluster() == "" {
 		return cli.Failf("Recover another node, or restore a backup: moniker restore", "%s has no data of the cluster yet.", r.Name)
 	}
-	outdated := fromCopy || damage != "" // the cluster may have accepted more than this data shows
+	outdated := fromCopy || damage != "" // the data may be much older than its cluster
 	if stored.Alone && !outdated {
 		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
-			"If the data directory is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
+			"If it reports a damaged key file, run this first. Also do that if the data directory is an\n"+
+			"older copy, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n",
 			r.Name, cli.QuoteArg(dir))
 		return nil
 	}
@@ -108,7 +109,7 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	stored.Archive.Add(later.Undo)
 	command = backupset.RecoverAuditText(command, r.Cluster, stored.Index, stored.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: datadir.ExtractHostKeys(keys), command: command, erased: later.Erased}
+	next := epochData{record: r, state: stored.State, pending: stored.Archive, hostKeys: hostKeys, command: command, erased: later.Erased}
 	var cleared retentionCommands
 	if outdated {
 		next.cleared = &cleared
@@ -122,10 +123,8 @@ func recoverNode(ctx context.Context, dir string, yes, fromCopy bool, s cmdio.St
 	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
 		return err
 	}
-	printHostKeys(s.Out, datadir.ExtractHostKeys(keys), r.Name)
-	if outdated {
-		io.WriteString(s.Out, accessWarning)
-	}
+	printHostKeys(s.Out, hostKeys, r.Name)
+	io.WriteString(s.Out, accessWarning)
 	if kept != "" {
 		fmt.Fprintf(s.Out, "The damaged files are in %s. Delete it when the node works, because erasures do not reach it.\n", cli.Path(kept))
 	}

@@ -74,7 +74,7 @@ func RestoreCommand(s cmdio.Streams) *cobra.Command {
 
 // These warnings name the two ways in which a cluster from old data can be more open than the lost one.
 const (
-	accessWarning  = "This data lacks later bans, and later removals of keys, operators and room members: repeat those changes.\n"
+	accessWarning  = "This data may lack later bans, and later removals of keys, operators and room members: repeat those changes.\n"
 	optionsWarning = "A backup has no options of serve: add yours again, such as --ssh, --peer, --push and --backup-dir.\n"
 )
 

@@ -5,23 +5,28 @@
 package accesstext
 
 import (
+	"slices"
+	"strings"
+
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
 
 // Suspension names the condition that fsm.State.LoginsSuspended reports, for use within a sentence.
-const Suspension = "logins are suspended after a restore"
+const Suspension = "logins are suspended after a restore or recovery"
+
+const suspensionReason = "Logins are suspended after a restore or recovery, because a key may have been removed since the data was saved."
 
 // Suspended returns the lines that explain a suspension of logins, with the commands that end it.
 func Suspended(admin string) []string {
-	reason := "Logins are suspended after a restore, because a key may have been removed since the data was saved."
-	return append([]string{reason}, Resume(admin)...)
+	return append([]string{suspensionReason}, Resume(admin)...)
 }
 
 // Resume returns a line for each command that ends a suspension of logins.
 func Resume(admin string) []string {
 	return []string{
-		"To admit the restored keys, even those removed since: " + admin + " setting set allowlist 1",
+		"To admit the earlier keys, even those removed since: " + admin + " setting set allowlist 1",
 		"To admit the keys in a file: " + admin + " allow sync FILE",
 		"To admit your team: " + admin + " team sync FILE",
 	}
@@ -32,7 +37,7 @@ func Resume(admin string) []string {
 func Advice(s *fsm.State, admin string) []string {
 	switch {
 	case s.LoginsSuspended():
-		return Suspended(admin)
+		return slices.Concat([]string{suspensionReason}, operators(s, admin), Resume(admin))
 	case s.Settings().Get(setting.Allowlist) == 0:
 		return []string{"Any key may log in. To admit only your team's keys: " + admin + " team sync FILE"}
 	case s.Bans().AllowedLen() == 0 && s.Members().OperatorsLen() == 0:
@@ -42,4 +47,42 @@ func Advice(s *fsm.State, admin string) []string {
 		}
 	}
 	return nil
+}
+
+// NewEpoch returns the advice for a server that was just restored or recovered. It names the operators of a public
+// server too, although its logins are not suspended.
+func NewEpoch(s *fsm.State, admin string) []string {
+	if s.LoginsSuspended() {
+		return Advice(s, admin)
+	}
+	return append(Advice(s, admin), operators(s, admin)...)
+}
+
+// operators returns the lines that name the operators of old data, or nil if there are none. No file says who is an
+// operator, so no sync takes the rights from a colleague who has lost them since.
+func operators(s *fsm.State, admin string) []string {
+	var names []string
+	for _, o := range s.Members().Operators() {
+		names = append(names, operatorName(s, o.ID))
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	return []string{
+		"These users are operators, and can read all messages: " + strings.Join(names, ", "),
+		"If one has lost these rights since, first run: " + admin + " operator remove NAME-OR-KEY",
+	}
+}
+
+// operatorName begins with the word that `operator remove` takes, which is a nickname only for a member of the team.
+func operatorName(s *fsm.State, who id.Identity) string {
+	if name, ok := s.TeamNick(who); ok {
+		return name.Display
+	}
+	key := string(who.First())
+	if user, _ := s.Users().Get(who); user.Nick != "" {
+		return key + " (" + user.Nick + ")"
+	}
+	return key
 }

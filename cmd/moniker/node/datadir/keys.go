@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/cluster"
 	"moniker/fsm/id"
 	"moniker/transport"
 )
@@ -51,17 +52,40 @@ type Keys struct {
 }
 
 // Credentials returns the keys and certificates that package transport needs to authenticate peer connections.
-func (k Keys) Credentials(cluster string) transport.Credentials {
-	return transport.Credentials{Key: k.Node, Cert: k.Cert, CA: k.CA, ClusterID: cluster}
+func (k Keys) Credentials(clusterID string) transport.Credentials {
+	return transport.Credentials{Key: k.Node, Cert: k.Cert, CA: k.CA, ClusterID: clusterID}
 }
 
 // Keys reads the keys and certificates in the data directory. It skips files that do not exist.
 func (f *Directory) Keys() (Keys, error) {
 	var k Keys
-	steps := []struct {
-		name  string
-		parse func([]byte) error
-	}{
+	if err := f.readKeyFiles(append(k.clusterFiles(), k.hostFiles()...)); err != nil {
+		return Keys{}, err
+	}
+	if k.Authority != nil && !bytes.Equal(k.Authority.Cert(), k.CA) {
+		k.Authority = nil // SetCA was interrupted before it deleted the key of the old CA
+	}
+	return k, nil
+}
+
+// HostKeys reads only the SSH host keys, so it succeeds even if the node's other keys are damaged.
+func (f *Directory) HostKeys() (cluster.HostKeys, error) {
+	var k Keys
+	if err := f.readKeyFiles(k.hostFiles()); err != nil {
+		return cluster.HostKeys{}, err
+	}
+	return ExtractHostKeys(k), nil
+}
+
+// keyFile is a file with the function that parses its content into a field of Keys.
+type keyFile struct {
+	name  string
+	parse func([]byte) error
+}
+
+// clusterFiles returns the files by which the node belongs to its cluster.
+func (k *Keys) clusterFiles() []keyFile {
+	return []keyFile{
 		{nodeKeyFile, func(b []byte) (err error) {
 			k.Node, err = transport.ParseNodeKey(b)
 			return err
@@ -79,6 +103,12 @@ func (f *Directory) Keys() (Keys, error) {
 			return err
 		}},
 		{membersFile, func(b []byte) error { return Strict(b, &k.Members) }},
+	}
+}
+
+// hostFiles returns the files of the SSH host keys.
+func (k *Keys) hostFiles() []keyFile {
+	return []keyFile{
 		{HostKeyFile, func(b []byte) (err error) {
 			k.HostPEM = b
 			k.Host, err = ssh.ParsePrivateKey(b)
@@ -91,22 +121,23 @@ func (f *Directory) Keys() (Keys, error) {
 			return err
 		}},
 	}
-	for _, s := range steps {
-		data, ok, err := f.Read(s.name)
+}
+
+// readKeyFiles parses those of the files that exist.
+func (f *Directory) readKeyFiles(files []keyFile) error {
+	for _, file := range files {
+		data, ok, err := f.Read(file.name)
 		if err != nil {
-			return Keys{}, err
+			return err
 		}
 		if !ok {
 			continue
 		}
-		if err := s.parse(data); err != nil {
-			return Keys{}, Damaged(f.Path(s.name), err.Error())
+		if err := file.parse(data); err != nil {
+			return Damaged(f.Path(file.name), err.Error())
 		}
 	}
-	if k.Authority != nil && !bytes.Equal(k.Authority.Cert(), k.CA) {
-		k.Authority = nil // SetCA was interrupted before it deleted the key of the old CA
-	}
-	return k, nil
+	return nil
 }
 
 // SetCA replaces the CA certificate, the node certificate and the CA key. If authority is nil, it deletes the CA key.

@@ -32,7 +32,7 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 <div><dt>users connected</dt><dd>{{.Sessions}}</dd></div>
 <div><dt>messages a second</dt><dd>{{.Lines}}</dd></div>
 </dl>
-{{if .LoginsSuspended}}<p class="bad">Logins are suspended after a restore. To see how to resume them: <code>moniker admin status</code></p>
+{{if .LoginsSuspended}}<p class="bad">Logins are suspended after a restore or recovery. To see how to resume them: <code>moniker admin status</code></p>
 {{end}}<h2>Nodes</h2>
 <table>
 <tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th class="number">archive</th><th>push</th><th>release</th></tr>
