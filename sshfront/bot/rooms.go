@@ -27,7 +27,11 @@ func (j *requestJob) leave() (requestPlan, error) {
 		return requestPlan{}, err
 	}
 	change, err := c.Leave(c.Place)
-	return requestPlan{change: change, leaves: true, doneText: change.Note}, err
+	plan := requestPlan{change: change, leaves: true}
+	if change.PredictedErr == nil { // a non-member gets "done" too, and must not learn whether the room exists
+		plan.doneText = change.Note
+	}
+	return plan, err
 }
 
 func (j *requestJob) setTopic() (requestPlan, error) {

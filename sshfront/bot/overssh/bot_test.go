@@ -46,6 +46,11 @@ func TestBotExchangesMessagesAndJoinsRooms(t *testing.T) {
 		t.Errorf("%+v", j)
 	}
 	b.Send(`{"do":"leave","id":"4","room":"#ops"}`)
+	for e := b.WaitForEvent("done"); !strings.Contains(e.Text, "#ops, so it is closed"); e = b.WaitForEvent("done") {
+		if e.Request == "4" {
+			t.Fatalf("the last member's leave does not say that the room has closed: %+v", e)
+		}
+	}
 	b.Send(`{"do":"leave","id":"5","room":"#ops"}`)
 	for b.WaitForEvent("done").Request != "5" {
 	}
