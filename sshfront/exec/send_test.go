@@ -47,6 +47,23 @@ func TestSendCommandPostsTextVerbatim(t *testing.T) {
 	}
 }
 
+func TestPartPrintsNoteOnlyIfRoomCloses(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	for _, c := range []struct{ user, command string }{
+		{"alice", "join lobby"}, {"ci", "join lobby"}, {"ci", "join ops"}, {"alice", "join ops"}, {"alice", "send ops done"},
+	} {
+		if status, _, err := h.ExecWithInput(c.user, c.command, ""); status != 0 {
+			t.Fatalf("%+v: %d %q", c, status, err)
+		}
+	}
+	if status, out, err := h.ExecWithInput("alice", "part ops", ""); status != 0 || out+err != "" {
+		t.Errorf("a part that closes nothing: %d %q %q", status, out, err)
+	}
+	if status, out, err := h.ExecWithInput("ci", "part ops", ""); status != 0 || out != "" || !strings.Contains(err, "#ops, so it is closed") {
+		t.Errorf("the last part: %d %q %q", status, out, err)
+	}
+}
+
 func TestRefusedSendPrintsReason(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

@@ -46,7 +46,7 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 			}
 			args = append(args, "--join", g.peerAddr(0), "--token", "@"+file)
 		case state == nil:
-			args = append(args, "--init", "--init-wait=0")
+			args = append(args, "--init", "--init-wait=0", "--backup-dir=off")
 		default:
 			backup := filepath.Join(g.dir, "backup")
 			if err := writeBackup(backup, state); err != nil {

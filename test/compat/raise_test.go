@@ -158,6 +158,8 @@ func TestOldDataDirectoryIsRaisedAfterRecover(t *testing.T) {
 		}
 		run(t, program, "recover", "--dir", survivor.Dir, "--yes").Want(t, 0)
 		c.takeOver(t, survivor)
+		survivor.awaitServing(t)
+		survivor.resumeLogins(t)
 		c.check(t, survivor)
 	})
 }

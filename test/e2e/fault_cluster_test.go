@@ -54,7 +54,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	for _, name := range nodeNames() {
 		w.placeNode(t, name)
 	}
-	w.node("n1").Start(t, "--init")
+	w.node("n1").Start(t, "--init", "--backup-dir", "off")
 	w.node("n1").AllowAnyKey(t)
 	w.node("n2").Start(t, w.joinFlags(t, "n1")...)
 	w.node("n3").Start(t, w.joinFlags(t, "n1")...)

@@ -115,7 +115,7 @@ func startMemoryCappedNode(t *testing.T, d *demoCluster, port int) *rig.Process 
 	// depend on the machine.
 	return d.launchAndAwaitOutput(t, "n1 is ready", "env", "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=",
 		"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, memoryCap>>10), path,
-		"serve", "--init", "--dir", d.path("n1"), "--name", "n1",
+		"serve", "--init", "--backup-dir", "off", "--dir", d.path("n1"), "--name", "n1",
 		"--ssh", fmt.Sprint("127.0.0.1:", port), "--peer", fmt.Sprint("127.0.0.1:", port+ports.PeerOffset))
 }
 

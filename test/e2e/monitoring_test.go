@@ -182,7 +182,7 @@ func TestPrometheusAlertsOnDeadNodes(t *testing.T) {
 	for i, name := range nodeNames() {
 		d.node(name).Flags = []string{"--metrics", targets[i]}
 	}
-	d.node("n1").Start(t, "--init")
+	d.node("n1").Start(t, "--init", "--backup-dir", "off")
 	d.node("n2").Start(t, d.joinFlags(t, "n1")...)
 	d.node("n3").Start(t, d.joinFlags(t, "n1")...)
 	p.await(t, "min(moniker_voters_up)", "3", panel{}.formatSample)

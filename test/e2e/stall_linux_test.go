@@ -41,7 +41,7 @@ func startFreezableCluster(t *testing.T, nodes int) *freezableCluster {
 		n.Flags = []string{"--metrics", c.metrics[n]}
 		n.Env = append(c.listenAsSystemd(t, n), c.env...)
 		if len(c.all) == 0 {
-			n.Start(t, "--init")
+			n.Start(t, "--init", "--backup-dir", "off")
 			n.AllowAnyKey(t)
 		} else {
 			n.Start(t, c.all[0].JoinFlags(t, c.all[0].CreateToken(t))...)

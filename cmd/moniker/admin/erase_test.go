@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -77,6 +78,41 @@ func TestRoomDeleteErasesOpenAndClosedRooms(t *testing.T) {
 
 func TestMessageDeleteIncludesArchivedMessages(t *testing.T) {
 	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave", 0, "25 messages of dave", 1)
+}
+
+func TestMessageDeleteAsksAtTerminal(t *testing.T) {
+	question := func(rooms string) string {
+		return "moniker: this permanently deletes all messages of dave (" + shortKey(mallory) + ") in " + rooms + ".\nDelete them? [y/N] "
+	}
+	for _, c := range []struct {
+		options, answer, question string
+		exit                      int
+		rowsLeft                  int64
+	}{
+		{"", "", question("all rooms"), 1, 26},
+		{" --room lobby", "n", question("#lobby"), 1, 26},
+		{"", "y", question("all rooms"), 0, 1},
+		{" --yes", "n", "", 0, 1},
+	} {
+		f := newClusterWithMessages(t)
+		r, asked := f.runWithPrompt("message delete dave"+c.options, fixedAnswer(c.answer))
+		if rows := f.Archive.Size().Messages; asked != c.question || r.exit != c.exit || rows != c.rowsLeft {
+			t.Errorf("%+v: it asked %q, ended with %+v, and left %d rows", c, asked, r, rows)
+		}
+	}
+}
+
+func TestMessageDeleteIncludesRoomThatIsCreatedDuringQuestion(t *testing.T) {
+	f, users := newClusterWithUsers(t)
+	alice := users[0]
+	r, _ := f.runWithPrompt("message delete alice", func(context.Context) (string, error) {
+		alice.join("#spam")
+		alice.post("#spam", "x")
+		return "y", nil
+	})
+	if !strings.HasPrefix(r.out, "1 message of alice") {
+		t.Errorf("got %+v", r)
+	}
 }
 
 func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {

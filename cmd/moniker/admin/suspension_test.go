@@ -35,7 +35,7 @@ func TestStatusReportsSuspendedLoginsAsDegraded(t *testing.T) {
 	expectOutputContains(t, f.run(0, "status --check"), cli.Done,
 		"\nLogins are suspended after a restore", "admin team sync FILE\n", "admin allow sync FILE\n", "admin setting set allowlist 1\n")
 	expectOutputContains(t, f.run(0, "status --strict --json"), cli.Degraded,
-		`"degraded":true`, `"logins_suspended":true`, "degraded: logins are suspended after a restore.", "admin team sync FILE\n")
+		`"degraded":true`, `"logins_suspended":true`, "degraded: logins are suspended after a restore or recovery.", "admin team sync FILE\n")
 	expectOutputContains(t, f.run(0, "setting get allowlist --json"), cli.Done, `"value":"1"`, `"set_by":"restore"`)
 	f.run(0, "setting set allowlist 1")
 	if got := f.run(0, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "suspended") {

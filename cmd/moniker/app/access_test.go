@@ -72,3 +72,22 @@ func TestRestoredServerReportsSuspensionUntilItEnds(t *testing.T) {
 		return strings.Contains(httpGet(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_standing 0\n")
 	})
 }
+
+func TestRecoveredSurvivorAdmitsNobodyUntilSyncAndNamesOperators(t *testing.T) {
+	t.Parallel()
+	_, n2, stop := startTwoNodeCluster(t)
+	team := writeTeamFile(t, "alice", "bob")
+	mustRunAdmin(t, n2, "team", "sync", team)
+	mustRunAdmin(t, n2, "operator", "add", "bob")
+	stop()
+
+	const operators = "can read all messages: bob\n"
+	_, output, errs := runMoniker(t, "recover", "--dir", n2.Dir, "--yes")
+	wantContains(t, output+errs, "later removals of keys", "Logins are suspended", operators, " setting set allowlist 1\n", " team sync FILE\n")
+	out, _ := startNode(t, n2)
+	awaitSyncAdvice(t, n2, out, operators)
+	wantContains(t, runOverSSH(t, n2, "alice", "send lobby too early", ""), "Logins are suspended", "restored or recovered")
+	mustRunAdmin(t, n2, "team", "sync", team)
+	runOverSSH(t, n2, "alice", "send lobby after the sync", "")
+	wantContains(t, runOverSSH(t, n2, "alice", "history lobby", ""), "after the sync")
+}

@@ -100,3 +100,21 @@ func TestRecoverRefusesDamagedLogWithoutSnapshot(t *testing.T) {
 	}
 	wantContains(t, errs, "raft.db has lost its data", "no readable snapshot", "moniker restore")
 }
+
+func TestRecoverReplacesDamagedKeysOfSingleServer(t *testing.T) {
+	t.Parallel()
+	c := newBootstrapConfig(t, "n1")
+	_, stop := startAndWait(t, c)
+	mustRunAdmin(t, c, "motd", "set", "before the damage")
+	must(t, stop())
+	for _, file := range []string{"node.key", "node.crt", "ca.key", "ca.crt", "joined_members.json"} {
+		must(t, os.WriteFile(filepath.Join(c.Dir, file), nil, 0o600))
+	}
+	_, _, refusal := runMoniker(t, "serve", "--dir", c.Dir)
+	wantContains(t, refusal, "node.key is damaged", "moniker recover --dir DIR")
+	_, advice, _ := runMoniker(t, "recover", "--dir", c.Dir)
+	wantContains(t, advice, "If it reports a damaged key file", " --from-copy\n")
+	recoverFromCopy(t, c)
+	startAndWait(t, c)
+	wantContains(t, mustRunAdmin(t, c, "motd", "show"), "before the damage")
+}

@@ -39,7 +39,7 @@ func TestReadinessTracksNodeHealthWhileLivenessStaysOK(t *testing.T) {
 
 func TestSuspendedLoginsAreReportedButDoNotBlockReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const note = ", but logins are suspended after a restore: see moniker admin status"
+		const note = ", but logins are suspended after a restore or recovery: see moniker admin status"
 		n := newFakeNode(t)
 		n.log.State.SuspendLogins()
 		n.health.State = cluster.Serving

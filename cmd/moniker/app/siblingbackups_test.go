@@ -1,0 +1,53 @@
+package app
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"moniker/cmd/moniker/node/config"
+	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/rig"
+)
+
+func newSiblingBackupsConfig(t *testing.T) config.Config {
+	c := newBootstrapConfig(t, "n1")
+	c.SiblingBackups = true
+	c.BackupEvery = "1s"
+	c.BackupKeep = "1"
+	return c
+}
+
+func TestNewServerBacksUpBesideItsDataAndKeepsBackupsOfEarlierCluster(t *testing.T) {
+	t.Parallel()
+	c := newSiblingBackupsConfig(t)
+	runUntilBackup := func() (files []string) {
+		log := new(rig.Output)
+		c.Stderr = log
+		out, stop := startNode(t, c)
+		log.Await(t, "created a backup")
+		must(t, stop())
+		wantContains(t, out.String(), "Backups with all messages go to ", "n1.backups. To change that: --backup-dir")
+		if r, _, err := datadir.ReadRecord(c.Dir); err != nil || r.BackupDir != "" {
+			t.Errorf("the node has saved the path %q: %v", r.BackupDir, err)
+		}
+		files, _ = filepath.Glob(filepath.Join(c.Dir+".backups", "moniker-*.backup"))
+		return files
+	}
+	earlier := runUntilBackup()
+	must(t, os.RemoveAll(c.Dir))
+	if files := runUntilBackup(); len(earlier) == 0 || len(files) <= len(earlier) || !slices.Contains(files, earlier[0]) {
+		t.Errorf("the directory had %q, and has %q", earlier, files)
+	}
+}
+
+func TestServerWithUnusableSiblingWarnsAndIsNotDegraded(t *testing.T) {
+	t.Parallel()
+	c := newSiblingBackupsConfig(t)
+	must(t, os.WriteFile(c.Dir+".backups", nil, 0o600))
+	log, stop := startAndWait(t, c)
+	mustRunAdmin(t, c, "status", "--strict")
+	must(t, stop())
+	wantContains(t, log.String(), "takes no backups until it gets --backup-dir", "n1.backups is not a directory")
+}
