@@ -434,9 +434,9 @@ func formatTimeAndText(e record.Event) (at, text string) {
 	switch {
 	case e.Deleted:
 	case e.Event == record.Message && e.Emote:
-		text = "* " + e.Nick + " " + e.Text
+		text = "* " + e.Nick + " " + markEdit(e)
 	case e.Event == record.Message:
-		text = e.Nick + ": " + e.Text
+		text = e.Nick + ": " + markEdit(e)
 	case e.Event == record.Edited:
 		text = "-- " + e.Nick + " has changed a message to: " + e.Text
 	case e.Event == record.Deleted:
@@ -445,6 +445,14 @@ func formatTimeAndText(e record.Event) (at, text string) {
 		text = "-- " + e.Nick + " set the topic: " + e.Text
 	}
 	return fsmtime.ToTime(id.Wall(e.Time)).UTC().Format(time.DateTime), safe.Text(text)
+}
+
+// markEdit returns the text of a message, with the screen's mark if it has been edited.
+func markEdit(message record.Event) string {
+	if message.Edited {
+		return message.Text + " (edited)"
+	}
+	return message.Text
 }
 
 // formatQuoteLine returns the line that shows the quoted message below a reply, or "" if there is no quote. It is

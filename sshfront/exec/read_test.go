@@ -54,6 +54,27 @@ func TestHistoryAndTailCommandsPrintMessages(t *testing.T) {
 }
 
 // A user cannot read rooms that they are not in, and the error does not reveal whether a private room exists.
+func TestCommandsMarkEditedMessage(t *testing.T) {
+	fronttest.WithTwoNodes(t, func(f fronttest.TwoNodeFixture) {
+		alice := f.H1.LogInToLobby("alice")
+		f.Press(alice, "/me waves\r", "/edit promotes db1\r", "bob: promoting db2\r", "/edit bob: promoting db3\r", "done\r")
+		const edited = "alice: bob: promoting db3 (edited)\n"
+		for command, want := range map[string][]string{
+			"history lobby":    {"* alice promotes db1 (edited)\n", edited, "alice: done\n"},
+			"tail lobby":       {edited},
+			"mentions":         {edited},
+			"search promoting": {edited},
+		} {
+			_, out, _ := f.H1.Exec("bob", command)
+			for _, line := range want {
+				if !strings.Contains(out, line) {
+					f.T.Errorf("%s lacks %q:\n%s", command, line, out)
+				}
+			}
+		}
+	})
+}
+
 func TestNonMemberCannotReadRoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)

@@ -20,7 +20,7 @@ var untranslated = map[string]string{
 		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend chat/tap`,
 	"sent before the client's language is known": "limit/gate handshake.go refuse.go sshfront.acceptChannel",
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind slash.OfferRefusal host.NoMajority
-		chat/record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.who exec.rooms
+		chat/record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.markEdit exec.who exec.rooms
 		terminal/resume/decode.go resume.requestResume resume.readFrame resume.In push.Do`,
 	"for operators and programmers": `config.go host.Validate host.PushReport chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.readUTF8
 		plain.UnreadableSecret text/nick/makehan.go
