@@ -17,6 +17,7 @@
 //
 //	bot.go          the connection loop, from hello to disconnect
 //	protocol.go     the protocol objects; input.go reads request lines, and decode.go decodes their fields
+//	moves.go        ends the session that a hello replaces, and binds a connection to its session
 //	events.go       follows the events and reports gaps; describe.go adds reader-specific fields
 //	kinds.go        the table of request types
 //	request.go      drives a request through the rate limit and the cluster to its response

@@ -25,7 +25,7 @@ func requestKinds() []requestKind {
 		onUser  = "room nick owner "
 	)
 	return []requestKind{
-		{doHello, "version after nick person", host.CostWrite, (*requestJob).refuseRepeatedHello},
+		{doHello, "version after nick person replaces", host.CostWrite, (*requestJob).refuseRepeatedHello},
 		{doSay, inPlace + "text emote verbatim call reply_to", host.CostWrite, (*requestJob).postMessage},
 		{"edit", inPlace + "of text", host.CostWrite, (*requestJob).edit},
 		{"delete", inPlace + "of", host.CostWrite, (*requestJob).deleteMessage},

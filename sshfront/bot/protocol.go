@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/record"
 )
 
@@ -32,6 +33,8 @@ type request struct {
 	Version json.Number // for hello: the protocol version
 	After   record.ID   // for hello: the last event that the bot has seen
 	Person  bool        // for hello: a human makes the requests
+
+	Replaces *string // for hello: the session that the bot has abandoned; nil unless the bot moves between nodes
 
 	Room     string
 	To       string // recipient's nickname, as an alternative to the Room field
@@ -87,6 +90,8 @@ type greeting struct {
 	Owner   id.Identity `json:"owner"`
 	Person  bool        `json:"person,omitempty"` // acknowledges that the client is used by a human
 	Ignored []string    `json:"ignored,omitempty"`
+
+	Session host.SessionName `json:"session"` // for the field "replaces" of the bot's next hello
 
 	Requests []string `json:"requests"` // request types that this node supports
 	MaxText  int      `json:"max_text"` // maximum number of characters in a message

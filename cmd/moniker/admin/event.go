@@ -158,7 +158,8 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 }
 
 func (w *watcher) eventToJSON(e *turn.Event) eventJSON {
-	j := eventJSON{Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Cause: nullString(record.Cause(e.Cause))}
+	cause, by := record.CauseAndActor(e.Cause, e.By)
+	j := eventJSON{Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Cause: nullString(cause)}
 	if e.Kind == turn.SettingSet {
 		j.Setting = nullString(e.Key)
 		j.Value = nullString(e.Text)
@@ -176,7 +177,7 @@ func (w *watcher) eventToJSON(e *turn.Event) eventJSON {
 	j.Nick = nullString(e.Nick)
 	j.Old = nullString(e.Old)
 	j.Owner = nullString(e.Identity)
-	j.By = nullString(e.By)
+	j.By = nullString(by)
 	if e.Token != 0 {
 		j.Token = nullString(e.Token.String())
 	}

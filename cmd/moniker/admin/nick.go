@@ -196,9 +196,10 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 
 // ownerLogEntryToJSON converts an entry of the ownership log to the event format of `watch`.
 func ownerLogEntryToJSON(e ownerlog.Entry) eventJSON {
+	cause, by := record.CauseAndActor(e.Cause, e.By)
 	j := eventJSON{
 		Time: timestamp(e.Wall), Index: e.ID.Index, Event: lookupEventKind(e.Kind).name, Nick: nullString(e.Nick), Token: nullString(e.Token.String()),
-		Owner: nullString(e.Identity), Node: nullString(e.Node), By: nullString(e.By), Cause: nullString(record.Cause(e.Cause)),
+		Owner: nullString(e.Identity), Node: nullString(e.Node), By: nullString(by), Cause: nullString(cause),
 	}
 	if e.Session.Number != 0 && e.Node != "" {
 		j.Session = nullString(e.Node + "-" + e.Session.Short())

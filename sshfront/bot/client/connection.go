@@ -23,6 +23,7 @@ type connection struct {
 	*reconnectLoop
 	link      *link
 	name      string // node name from the hello response
+	session   string // session name from the hello response
 	greeted   chan struct{}
 	served    bool  // the login has succeeded
 	cutOff    error // why the node has no quorum; nil if it has
@@ -46,7 +47,7 @@ func (c *connection) serve(loginTimeout time.Duration) error {
 
 // hello returns the request that logs in and resumes after the last event.
 func (l *reconnectLoop) hello() []byte {
-	hello := map[string]any{"do": "hello", "version": 1}
+	hello := map[string]any{"do": "hello", "version": 1, "replaces": l.abandoned}
 	for name, value := range map[string]string{"after": l.after, "nick": l.nick} {
 		if value != "" {
 			hello[name] = value
@@ -76,8 +77,11 @@ func (c *connection) writeLoop() {
 }
 
 // resetInFlightCalls marks the pending calls for resending after a connection ends. It drops cancelled calls and
-// fails slash commands that were already sent.
-func (c *Client) resetInFlightCalls() {
+// fails slash commands that were already sent. If any call was sent, the next login ends this connection's session.
+func (c *connection) resetInFlightCalls() {
+	if c.hasCall(func(pc *pendingCall) bool { return pc.written }) {
+		c.abandoned = c.session
+	}
 	for _, pc := range c.removeCalls(func(pc *pendingCall) bool {
 		written := pc.written
 		pc.written = false
@@ -157,6 +161,8 @@ func (c *connection) handleHello(e Event) error {
 	}
 	c.link.clearTimeout()
 	c.name = e.Node
+	c.session = e.Session
+	c.abandoned = ""
 	c.nick = e.Nick
 	c.after = cmp.Or(c.after, e.ID)
 	c.admitted = true
@@ -177,6 +183,9 @@ func (l *reconnectLoop) shouldTryAnotherNode() bool {
 }
 
 func (c *connection) handleResponse(e Event) (err error) {
+	if e.Error == "unknown" { // the node may still hold the request
+		c.abandoned = c.session
+	}
 	first := true // complete only the first matching call, because a program may reuse a request ID
 	for _, pc := range c.removeCalls(func(pc *pendingCall) bool {
 		matched := first && pc.written && pc.ID == e.Request

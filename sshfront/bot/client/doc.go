@@ -6,7 +6,8 @@
 //   - The program receives each event once and in order. After losing a connection, the client resumes on another
 //     node, after the last event that it received.
 //   - Requests are executed in call order. An unanswered request is resent with the same ID, so a message is posted
-//     only once. Slash commands are never resent, because they must not run twice.
+//     only once. Slash commands are never resent, because they must not run twice. The next login ends the session
+//     of an unanswered or cancelled request, so that the old node cannot execute it after later requests.
 //   - The client does not wait for a silent node while another answers. It dials the nodes half a second apart, and
 //     uses the first that answers. If its own node is silent for a second, it searches beside the connection, and
 //     stays if its node answers first. With OpenSSH, that search begins only when ssh gives up.

@@ -37,7 +37,9 @@ type Request struct {
 	Bot      *bool     `json:"bot,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
 
-	Person bool `json:"person,omitempty"` // only for hello, which Client sends itself using Config.Person
+	// These fields are only for hello, which Client sends itself.
+	Person   bool   `json:"person,omitempty"`
+	Replaces string `json:"replaces,omitempty"`
 }
 
 // Command is a slash command that a bot offers.
@@ -92,6 +94,7 @@ type Event struct {
 	// Fields of the "hello" event.
 	Version  int      `json:"version"`
 	Node     string   `json:"node"`
+	Session  string   `json:"session"`
 	Requests []string `json:"requests"`
 	MaxText  int      `json:"max_text"`
 	MaxLines int      `json:"max_lines"`

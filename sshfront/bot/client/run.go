@@ -18,6 +18,7 @@ type reconnectLoop struct {
 	running sync.WaitGroup  // the goroutines of all links
 
 	nick, after   string
+	abandoned     string    // the session that may still run a request, until the next login has ended it
 	lastNode      string    // the node that served the client last
 	slowNodes     []string  // the nodes that have let a short login time out since then
 	nextRound     time.Time // earliest start of the next round of connection attempts

@@ -22,6 +22,7 @@ numbers = itertools.count(1)
 unanswered: dict[str, dict[str, Any]] = {}  # requests by their id, oldest first
 WINDOW = 4  # requests that are in flight at a time: a node remembers the ids of at least so many
 after: str | None = None  # the last event that was seen
+session = ""  # the session of the last login
 
 
 def send(ssh: subprocess.Popen[str], request: dict[str, Any]) -> None:
@@ -32,13 +33,14 @@ def send(ssh: subprocess.Popen[str], request: dict[str, Any]) -> None:
 
 def connection(target: str, options: list[str]) -> None:
     """Serves one connection until it ends."""
-    global after
+    global after, session
     always = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "ServerAliveInterval=5"]
     command = ["ssh", *always, *options, "-s", target, "moniker-json"]
     ssh = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
     assert ssh.stdout
     try:
-        send(ssh, {"do": "hello", "version": 1, **({"after": after} if after else {})})
+        replaces = session if unanswered else ""  # keeps the last node from running a request late
+        send(ssh, {"do": "hello", "version": 1, "replaces": replaces, **({"after": after} if after else {})})
         for line in ssh.stdout:
             event = json.loads(line)
             kind = event["event"]
@@ -46,6 +48,7 @@ def connection(target: str, options: list[str]) -> None:
                 print(event["text"], file=sys.stderr, flush=True)
             if kind == "hello":
                 me = event["owner"]
+                session = event.get("session", "")
                 after = after or event["id"]
                 send(ssh, {"do": "offer", "id": f"{run}-offer"})
                 for request in list(unanswered.values())[:WINDOW]:

@@ -72,7 +72,7 @@ func TestDocumentedJSONMatchesSchema(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	builds := h.LogInBot("builds", "")
-	for line := range strings.Lines(strings.Join(docCodeBlocks(t, "json", 4), "")) {
+	for line := range strings.Lines(strings.Join(docCodeBlocks(t, "json", 5), "")) {
 		direction := fronttest.ToBot
 		if strings.HasPrefix(line, `{"do":`) {
 			direction = fronttest.FromBot

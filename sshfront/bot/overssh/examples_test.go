@@ -112,6 +112,24 @@ func TestEchoExampleReconnectsWithoutMissingMessages(t *testing.T) {
 	alice.WaitForText("[echo]  three")
 }
 
+func TestEchoExampleReplacesSessionOfUnansweredRequest(t *testing.T) {
+	python := fronttest.RequireTool(t, "python3")
+	const failingNode = `#!/bin/sh
+head -n 1 >&2
+echo '{"event":"hello","id":"1-1","node":"n1","session":"first","nick":"echo","owner":"echo"}'
+echo '{"event":"message","id":"2-1","private":true,"nick":"alice","owner":"alice","text":"one"}'
+head -n 2 >/dev/null
+`
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(failingNode), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	bot := startProcess(t, "env", "PATH="+dir+":"+os.Getenv("PATH"), python, "../examples/echo.py", "echo@n1")
+	for _, want := range []string{`"replaces": ""`, `"replaces": "first"`} {
+		fakecluster.WaitUntil(t, "a hello has "+want, func() bool { return strings.Contains(bot.Err.String(), want) })
+	}
+}
+
 func TestEchoExampleRetriesAfterFullDisk(t *testing.T) {
 	w := fakecluster.New(t)
 	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)

@@ -9,9 +9,11 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/ownerlog"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/limit/scheduler"
@@ -35,6 +37,7 @@ type Attachment struct {
 	throttled  bool   // the pending request was already counted as throttled
 	rejected   bool   // the client was already counted as rejected
 	auditor    auditor
+	abandoned  []SessionName // the sessions that the login must end, see Replace
 }
 
 // NewAttachment opens a local seat for an identified client and returns an attachment without a nickname. It proposes
@@ -114,9 +117,18 @@ func (a *Attachment) SetNick(n lease.Nick) {
 
 // PrepareClaim returns a function that claims a nickname for the current seat. Any goroutine may call the function.
 // The goroutine that owns the attachment must then pass the answer to RecordClaim.
+//
+// The function ends abandoned sessions only after the claim. This node has then applied their logins even if it was
+// behind, and the user never appears to have left.
 func (a *Attachment) PrepareClaim(n lease.Nick) func(context.Context) (fsm.Answer, error) {
-	seat := a.Seat()
-	return func(ctx context.Context) (fsm.Answer, error) { return seat.Claim(ctx, n) }
+	seat, who, abandoned := a.Seat(), a.client.who, a.abandoned
+	return func(ctx context.Context) (fsm.Answer, error) {
+		answer, err := seat.Claim(ctx, n)
+		if err != nil || answer.Code != fsm.OK || len(abandoned) == 0 {
+			return answer, err
+		}
+		return answer, a.client.host.endSessions(ctx, who, seat.Holds().Session, abandoned)
+	}
 }
 
 // RecordClaim records whether the claim made through PrepareClaim was granted. After a successful login it blocks
@@ -133,6 +145,7 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 	default:
 		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // pace the logins, because one log entry can grant many at once
 		a.SetNick(n)
+		a.abandoned = nil
 		counts.begun.Add(1)
 		a.Log("joined")
 	}
@@ -282,7 +295,7 @@ const (
 	Excluded    Cause = iota + 1 // the user is banned or not on the allowlist
 	KeyRemoved                   // the key was removed
 	KeyMoved                     // the key belongs to another user
-	Ended                        // an operator ended the session, or the user has too many sessions
+	Ended                        // an operator or a move ended the session, or the user has too many sessions
 	NickRefused                  // the nickname claim was refused, see End.Code
 	Unreachable                  // a new connection may succeed, for example because this node gets no answer from the others
 	Erased                       // the user was erased
@@ -316,11 +329,11 @@ func (e *End) Unwrap() error {
 func (a *Attachment) EndReason() *End {
 	c, holds := a.client, a.Seat().Holds()
 	var v admissionResult
-	var why turn.Cause
+	var ending ownerlog.Entry
 	var open, erased bool
 	c.host.View(func(st *fsm.State) {
 		v = c.checkAdmission(st)
-		why = sessionEndReason(st, c.who, holds.Session, a.name.Key)
+		ending = sessionEnding(st, c.who, holds.Session, a.name.Key)
 		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
 	})
@@ -342,12 +355,15 @@ func (a *Attachment) EndReason() *End {
 		return &End{Cause: cause, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
 	case !v.canStayConnected():
 		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.unlisted, logReason: v.rejectionReason()}
+	case ending.By == record.ByMove:
+		text := c.Lang().Text("This session has ended, because its client has moved to another node.")
+		return &End{Cause: Ended, Text: text, logReason: "the client has moved"}
 	}
-	reason, ended := map[turn.Cause]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[why]
+	reason, ended := map[turn.Cause]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[ending.Cause]
 	if !ended {
 		return nil
 	}
-	return &End{Cause: Ended, Text: a.Texts().SessionEnded(why), logReason: reason}
+	return &End{Cause: Ended, Text: a.Texts().SessionEnded(ending.Cause), logReason: reason}
 }
 
 // ErasedSince returns an End if the user was erased after the last event that the client has seen, and nil otherwise.
@@ -373,16 +389,16 @@ func (a *Attachment) TurnAway() {
 	}
 }
 
-// sessionEndReason returns why a user's session ended, or zero if the state has no record of the reason. It searches
+// sessionEnding returns the record of why a user's session ended, or zero if the state has no such record. It searches
 // the log of the session's last known nickname. It also searches the logs of the user's other nicknames, because an
 // operator may have renamed the user.
-func sessionEndReason(st *fsm.State, who id.Identity, session id.Session, name string) turn.Cause {
+func sessionEnding(st *fsm.State, who id.Identity, session id.Session, name string) ownerlog.Entry {
 	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
 		for _, e := range slices.Backward(st.OwnerLog().OfNick(key)) {
 			if e.Kind == turn.Detached && e.Session == session {
-				return e.Cause
+				return e
 			}
 		}
 	}
-	return 0
+	return ownerlog.Entry{}
 }

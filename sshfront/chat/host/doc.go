@@ -43,6 +43,7 @@
 //	client.go       a client's identity and admission; networks.go matches banned networks
 //	loginnick.go    the nickname of a login, and the refusal of a job that has a person's key
 //	attachment.go   a client's session in the cluster: its seat, nickname and commands
+//	moves.go        ends the session that a client has abandoned on another node
 //	audit.go        records that a cluster operator enters a private room
 //	program.go      login, retries and session checks for exec commands and bots
 //	command.go      an exec command's session, which is reopened after interruptions

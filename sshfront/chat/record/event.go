@@ -126,8 +126,9 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	}
 	r := Event{
 		Event: name, ID: ID(e.ID), Time: Time(e.Wall), Nick: e.Nick, Owner: e.Identity, To: e.ToNick, ToOwner: e.To,
-		Text: e.Text, Emote: e.Emote, Here: e.Here, Call: e.Call, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Cause: Cause(e.Cause), For: e.For.Milliseconds(),
+		Text: e.Text, Emote: e.Emote, Here: e.Here, Call: e.Call, Of: ID(e.Of), ByNick: e.ByNick, For: e.For.Milliseconds(),
 	}
+	r.Cause, r.By = CauseAndActor(e.Cause, e.By)
 	r.setPlace(e.Place)
 	switch e.Kind {
 	case turn.Said:
@@ -214,6 +215,18 @@ var eventNames = map[turn.Kind]string{
 // Cause returns the text for the reason of an event, or "" if there is none. The texts must not change, because
 // programs compare them.
 func Cause(w turn.Cause) string { return causes[w] }
+
+// ByMove stands in place of the operator in the fsm.Kick that ends the session which a client has abandoned. No key has
+// this identity.
+const ByMove id.Identity = "a move"
+
+// CauseAndActor returns the text for the reason of an event, and the user who has caused it, if any.
+func CauseAndActor(w turn.Cause, by id.Identity) (string, id.Identity) {
+	if by == ByMove {
+		return "client moved", ""
+	}
+	return Cause(w), by
+}
 
 var causes = map[turn.Cause]string{
 	turn.WasFree:      "was free",

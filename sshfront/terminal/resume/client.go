@@ -268,6 +268,9 @@ func (c *client) handleSessionEnd() {
 		c.finish(e.Status, nil)
 		return
 	}
+	if c.hasUnansweredLine() {
+		c.state["abandoned"] = json.RawMessage("true")
+	}
 	c.pendingOutput = c.pendingOutput[:0]
 	c.sent = 0
 	c.ending = nil
@@ -278,6 +281,13 @@ func (c *client) handleSessionEnd() {
 		c.next = nil
 		c.resumeOnNode(n)
 	}
+}
+
+// hasUnansweredLine reports whether the current node may have a line whose outcome the client does not know.
+func (c *client) hasUnansweredLine() bool {
+	var typed Typed
+	_ = c.state.decodeField("typed", &typed)
+	return len(typed.Lines) > 0 || bytes.ContainsAny(c.unacked[:c.sent], "\r\n")
 }
 
 // resumeOnNode opens a session on a node with the current State, in the background.

@@ -14,6 +14,9 @@
 // notifies the client before it runs such a command. If the node then dies, the client reports that the command's
 // outcome is unknown.
 //
+// No line takes effect after a later one. If the client leaves a node with an unanswered line, it sets State.Abandoned,
+// and the next node ends the terminal's earlier sessions before it runs a line.
+//
 // # The protocol
 //
 // The client sends ReadyRequest to ask whether the node can serve a terminal. In a session channel, it sends its

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/terminal/screen"
 )
@@ -135,6 +136,8 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 			delete(t.terminals.programs, e.Session)
 		case slices.Contains(t.OwnSessions, e.Session):
 			t.changes.PreviousSessionEnded = true
+		case e.By == record.ByMove:
+			t.screen.ShowSystem(t.terminals.terminalMovedNotice(t.screen.Prefs.Lang, e), false)
 		case e.Cause == turn.NodeExpired:
 			t.screen.ShowSystem(t.terminals.terminalLostNotice(t.screen.Prefs.Lang, e, session), false)
 		}

@@ -93,6 +93,12 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 	return l.Text("Your terminal on %s is offline: %s does not answer.", node, node)
 }
 
+// terminalMovedNotice returns a notice that another terminal of the user has abandoned its session.
+func (t *terminalTracker) terminalMovedNotice(l lang.Lang, e *turn.Event) string {
+	node := fsm.Query(t.host.View, func(st *fsm.State) string { return texts.SessionNodeName(l, st, e.Session) })
+	return l.Text("Your terminal on %s has moved.", node)
+}
+
 // terminalReconnectedNotice returns a notice that the user's other terminal is back, if the event attaches a session
 // on a node that was reported as lost. Such a node was only partitioned. For other events it returns "".
 func (t *terminalTracker) terminalReconnectedNotice(l lang.Lang, e *turn.Event) string {

@@ -35,9 +35,9 @@ func (b *Bot) WaitExit() int { return <-b.exit }
 
 // BotLine is a decoded JSON line that a bot receives.
 type BotLine struct {
-	Event, ID, Request, Error, Text, Nick, Room, Command, After, Node string
-	Private                                                           bool
-	Places                                                            []struct{ Room, Until string }
+	Event, ID, Request, Error, Text, Nick, Room, Command, After, Node, Session string
+	Private                                                                    bool
+	Places                                                                     []struct{ Room, Until string }
 }
 
 // Send validates a request against the schema and writes it.

@@ -86,7 +86,8 @@ func (f TwoNodeFixture) AssertAlicePosted(place string, texts ...string) {
 
 // ResumeSession starts a session for alice in the lobby from the given resume state.
 func (f TwoNodeFixture) ResumeSession(st resume.State) *User {
-	st.Who, st.Where = &resume.Who{Nick: "alice"}, &resume.Where{Place: "#lobby", Room: "#lobby"}
+	st.Who = cmp.Or(st.Who, &resume.Who{Nick: "alice"})
+	st.Where = &resume.Where{Place: "#lobby", Room: "#lobby"}
 	st.Shown, st.Live = cmp.Or(st.Shown, &resume.Shown{}), &line.Live{}
 	c, requests, err := f.H1.Dial("alice", "alice").OpenChannel("session", nil)
 	f.H1.Must(err)
