@@ -142,11 +142,33 @@ func DisambiguateNick(st *fsm.State, who id.Identity, name string) string {
 
 func nickWithKey(name string, who id.Identity) string { return name + " (" + id.Short(who) + ")" }
 
-// MayLogInAs reports whether a key is admitted, and no other user owns the nickname in an SSH user name. It ignores
-// bans, so that a banned user sees the ban instead of logging in with another key.
+// MayLogInAs reports whether a key is admitted, and an SSH user name names no other user. It ignores bans, so that a
+// banned user sees the ban instead of logging in with another key.
 func MayLogInAs(st *fsm.State, key id.Fingerprint, user string) bool {
 	name, err := nick.Parse(user) // if the nickname is invalid, the user is later asked for another one
 	who, admitted := st.Keys().Who(key)
 	admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
-	return admitted && (err != nil || !IsOwnedByOther(st, who, lease.Nick(name)))
+	if !admitted || err != nil {
+		return admitted
+	}
+	bot, isBot := MarkedBotNamed(st, lease.Nick(name))
+	return !IsOwnedByOther(st, who, lease.Nick(name)) && (!isBot || bot == who)
+}
+
+// MarkedBotNamed returns the bot that a nickname names, if an operator has marked that bot. A free nickname names its
+// last owner, because a job keeps its login name after its bot was renamed, or its nickname has expired.
+func MarkedBotNamed(st *fsm.State, n lease.Nick) (id.Identity, bool) {
+	owned, isOwned := lookup.Owner(st, n)
+	who := owned.Owner
+	if !isOwned {
+		last, _ := lookup.LastOwner(st, n.Key)
+		who = last.Identity
+	}
+	return who, IsMarkedBot(st, who)
+}
+
+// IsMarkedBot reports whether an operator has marked a user as a bot.
+func IsMarkedBot(st *fsm.State, who id.Identity) bool {
+	bot, _ := st.Bots().Get(who)
+	return bot.Marked
 }

@@ -88,8 +88,8 @@ func Run(ctx context.Context, ch Channel, line string) int {
 		return c.rejectClient(reason)
 	}
 	if !isAdminCommand(line) { // An operator's local user name may be that of a bot.
-		if _, refusal := c.Client.LoginNick(clientkind.Command, ""); refusal != nil {
-			return c.refuse("%s", refusal.In(c.Client.Lang()))
+		if _, err := c.Client.LoginNick(clientkind.Command, ""); err != nil {
+			return c.exit(err)
 		}
 	}
 	defer context.AfterFunc(c.Server, func() { c.Cancel(errStopping) })()

@@ -37,16 +37,13 @@ func startClusterWithCard(t *testing.T) clusterWithCard {
 }
 
 func TestCardChangesNothingForOtherHosts(t *testing.T) {
-	hosts := newNamedHosts(t, "chat1", "bastion", "laptop")
-	chat1 := hosts[0]
-	laptop := newOperatorLaptop(hosts[2], hosts[1], chat1)
+	s := startServerWithLaptop(t)
+	chat1, laptop := s.server, s.laptop
 	chat1.startSSHD(filepath.Join(laptop.home, operatorPublicKey))
-	chat1.start("moniker serve --init --init-wait 0 --advertise-ssh chat1:2222", " is ready")
-	chat1.addToTeam("alice", laptop.namedHost, operatorPublicKey)
 	const printOptions = "sh -ec 'for host in chat1 prod bastion other; do ssh -G -T $host; done'"
 	before := laptop.run(printOptions, "").Want(t, exitOK, "hostname 192.0.2.9").Out
 
-	laptop.install(chat1.printCard("moniker admin card"))
+	s.installCard()
 	if after := laptop.run(printOptions, "").Want(t, exitOK).Out; after != before {
 		t.Errorf("without the card, the options are\n%s\nWith it, they are\n%s", before, after)
 	}
@@ -108,19 +105,14 @@ func TestClientsFindOtherNodesOfCardAndSSHGivesUp(t *testing.T) {
 
 // The test follows the steps for a stolen host key in SECURITY.md.
 func TestNewCardReplacesStolenHostKey(t *testing.T) {
-	hosts := newNamedHosts(t, "chat1", "bastion", "laptop")
-	chat1 := hosts[0]
-	laptop := newOperatorLaptop(hosts[2], hosts[1], chat1)
-	chat1.start("moniker serve --init --init-wait 0 --advertise-ssh chat1:2222", " is ready")
-	chat1.addToTeam("alice", laptop.namedHost, operatorPublicKey)
-	earlier := chat1.printCard("moniker admin card")
-	laptop.install(earlier)
-	stolen := mustFindInOutput(t, string(earlier), `ssh-ed25519 \S+`)
-	chat1.run("moniker admin hostkey rotate", "").Want(t, exitOK)
-	chat1.run("moniker admin hostkey rotate --finish --yes", "").Want(t, exitOK)
+	s := startServerWithLaptop(t)
+	laptop := s.laptop
+	stolen := mustFindInOutput(t, string(s.installCard()), `ssh-ed25519 \S+`)
+	s.admin("hostkey rotate")
+	s.admin("hostkey rotate --finish --yes")
 	laptop.run("ssh moniker-chat1 who", "").Want(t, 255, "Host key verification failed")
 
-	laptop.install(chat1.printCard("moniker admin card"))
+	s.installCard()
 	laptop.run("ssh moniker-chat1 who", "").Want(t, exitOK)
 	if known := laptop.run("cat .ssh/known_hosts*", "").Want(t, exitOK).Out; strings.Contains(known, stolen) {
 		t.Errorf("the stolen key is still trusted:\n%s", known)

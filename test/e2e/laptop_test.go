@@ -129,27 +129,37 @@ func (h *namedHost) startSSHD(authorizedKeys string) {
 	sshd.Err.Await(h.t, "Server listening")
 }
 
-func TestOperatorUsesSSHChatAndBotFromHerLaptop(t *testing.T) {
+// serverWithLaptop is a single server, and the laptop of its operator alice, who is in the team.
+type serverWithLaptop struct {
+	*testing.T
+	server *namedHost
+	laptop *operatorLaptop
+}
+
+func startServerWithLaptop(t *testing.T) serverWithLaptop {
 	hosts := newNamedHosts(t, "chat1", "bastion", "laptop")
-	chat1 := hosts[0]
-	laptop := newOperatorLaptop(hosts[2], hosts[1], chat1)
-	chat1.start("moniker serve --init --init-wait 0 --advertise-ssh chat1:2222", " is ready")
-	chat1.addToTeam("alice", laptop.namedHost, operatorPublicKey)
-	chat1.run("moniker admin operator add alice", "").Want(t, exitOK)
-	c := chat1.printCard("moniker admin card")
-	laptop.install(c)
-	node := strings.TrimPrefix(c.chatCommand(t), "moniker chat ")
+	s := serverWithLaptop{T: t, server: hosts[0], laptop: newOperatorLaptop(hosts[2], hosts[1], hosts[0])}
+	s.server.start("moniker serve --init --init-wait 0 --advertise-ssh chat1:2222", " is ready")
+	s.server.addToTeam("alice", s.laptop.namedHost, operatorPublicKey)
+	s.admin("operator add alice")
+	return s
+}
 
-	laptop.run("ssh "+node+" admin status", "").Want(t, exitOK, "1 of 1 voters")
-	laptop.run("ssh -G prod", "").Want(t, exitOK, "hostname 192.0.2.9")
-	alice := laptop.openTerminal(c.chatCommand(t))
+// startServerWithCard also installs the card on the laptop, and lets alice join #lobby.
+func startServerWithCard(t *testing.T) serverWithLaptop {
+	s := startServerWithLaptop(t)
+	s.installCard()
+	s.laptop.run("ssh moniker-chat1 join lobby", "").Want(t, exitOK)
+	return s
+}
 
-	keygen(t, filepath.Join(laptop.home, "bot.key"))
-	chat1.addToTeam("remind", laptop.namedHost, "bot.key.pub")
-	laptop.installExampleBot("remind")
-	laptop.demo.launch(t, laptop.shellCommandLine("./remind -o IdentityFile=bot.key -o IdentitiesOnly=yes remind@"+node)...)
-	rig.Eventually(t, waitTimeout, "the bot offers its command", func() bool {
-		return strings.Contains(chat1.run("moniker admin bot list --json", "").Out, `"commands":["remind"]`)
-	})
-	alice.runStep(commandStep{"/remind 0s tea", "alice: tea"})
+func (s serverWithLaptop) installCard() card {
+	c := s.server.printCard("moniker admin card")
+	s.laptop.install(c)
+	return c
+}
+
+func (s serverWithLaptop) admin(command string) rig.Result {
+	s.Helper()
+	return s.server.run("moniker admin "+command, "").Want(s.T, exitOK)
 }

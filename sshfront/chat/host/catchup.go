@@ -57,13 +57,17 @@ func (c *Client) isAdmitted() bool { return c.loginDeniedText(c.currentAdmission
 func (c *Client) notCaughtUpError() *End {
 	h, l := c.host, c.Lang()
 	if !c.isAdmitted() {
-		return &End{Cause: Unreachable, Text: l.Text("%s cannot reach a majority, so it cannot check your key.", h.NodeName)}
+		return &End{Cause: Unreachable, Text: c.cannotCheckKeyText()}
 	}
 	text := l.Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
 	if fsm.Query(h.View, c.isKnown) {
 		text += h.OtherNodes(l.Text(" Through another node:"), c.user, c.user)
 	}
 	return &End{Cause: Unreachable, Text: text}
+}
+
+func (c *Client) cannotCheckKeyText() string {
+	return c.Lang().Text("%s cannot reach a majority, so it cannot check your key.", c.host.NodeName)
 }
 
 // Motd returns the message of the day for a client whose login the node cannot complete, because the message may name

@@ -15,7 +15,7 @@
 //
 //	client.AwaitCatchUp(ctx, server)               wait until the state is recent enough
 //	reason := client.NotAdmitted()                 check admission
-//	name, refusal := client.LoginNick(kind, "")    choose the nickname
+//	name, err := client.LoginNick(kind, "")        choose the nickname
 //	user := client.NewAttachment(kind, wake, wake) open a local seat; nothing is proposed yet
 //	defer user.Close(how, reason, timeout)
 //	user.Login(ctx, name)                          claim a nickname, which starts the session

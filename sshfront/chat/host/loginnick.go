@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/nick"
@@ -19,15 +18,21 @@ import (
 // it is empty, the SSH user name counts.
 //
 // LoginNick refuses a program that would act as a person by mistake, and counts and logs that refusal. An SSH client
-// falls back to a person's key if a job's own key is missing or not listed, and only the requested name shows that.
-func (c *Client) LoginNick(kind clientkind.Kind, stated string) (name string, refusal *lang.Phrase) {
+// falls back to a person's key if a job's own key is missing or not listed, and only the requested name shows that. Any
+// error is an *End. Its cause is Unreachable if the node has no quorum, because the job's key may have been listed since.
+func (c *Client) LoginNick(kind clientkind.Kind, stated string) (string, error) {
 	r := nickRequest{who: c.who, kind: kind, name: cmp.Or(stated, c.user), isStated: stated != ""}
+	var name string
+	var refusal *lang.Phrase
 	c.host.View(func(st *fsm.State) { name, refusal = r.choose(st), r.checkJob(st) })
-	if refusal != nil {
-		c.turnedAwayForPersonsKey()
-		return "", refusal
+	if refusal == nil {
+		return name, nil
 	}
-	return name, nil
+	c.turnedAwayForPersonsKey()
+	if c.host.Health().State != Serving {
+		return "", &End{Cause: Unreachable, Text: c.cannotCheckKeyText() + "\n" + refusal.In(c.Lang())}
+	}
+	return "", &End{Cause: Excluded, Text: refusal.In(c.Lang()), Denied: true}
 }
 
 // DefaultNick returns the nickname that a command of the client has at present. It is zero if the user has no nickname,
@@ -58,32 +63,21 @@ func (r nickRequest) choose(st *fsm.State) string {
 
 // checkJob returns a refusal if a program has a person's key, and asks for a nickname that shows another intent.
 func (r nickRequest) checkJob(st *fsm.State) *lang.Phrase {
-	if r.kind.IsPerson() || record.CountsAsBot(st, r.who) || r.isOwned(st) {
+	if r.kind.IsPerson() || chat.IsMarkedBot(st, r.who) || r.isOwned(st) {
 		return nil
 	}
-	// A key without a nickname has no person to act as, so the claim explains that the bot's nickname is taken.
-	if bot, isBot := markedBotNamed(st, r.name); isBot {
-		if own := r.bestOwnNick(st); own.Key != "" && !chat.IsOwnedByOther(st, r.who, own) {
-			return lang.New("%s is a bot, but this is the key of %s.\n"+
-				"A job needs its own listed key: ssh -i KEY. If you are %[2]s, log in as %[2]s@HOST.", bot, own.Display)
-		}
+	requested, _ := nick.Parse(r.name)
+	_, namesBot := chat.MarkedBotNamed(st, lease.Nick(requested))
+	// A key without another nickname has no person to act as. Its claim reports if the nickname is taken.
+	if own := r.bestOwnNick(st); namesBot && own.Key != requested.Key {
+		return lang.New("%s is a bot, but this is the key of %s.\n"+
+			"A job needs its own listed key: ssh -i KEY. If you are %[2]s, log in as %[2]s@HOST.", requested.Display, own.Display)
 	}
-	if team, ofTeam := st.TeamNick(r.who); ofTeam && r.kind == clientkind.Bot {
+	if team, ofTeam := st.TeamNick(r.who); ofTeam && r.kind == clientkind.Bot && !record.CountsAsBot(st, r.who) {
 		return lang.New("This is the key of %s, but the bot has asked for another nickname.\n"+
 			"A bot needs its own key in the team file. If %[1]s is this bot, log in as %[1]s@HOST.", team.Display)
 	}
 	return nil
-}
-
-// markedBotNamed returns the nickname of the bot that owns name or a look-alike, if an operator has marked that bot.
-func markedBotNamed(st *fsm.State, name string) (string, bool) {
-	parsed, err := nick.Parse(name)
-	if err != nil {
-		return "", false
-	}
-	owned, _ := lookup.Owner(st, lease.Nick(parsed))
-	bot, _ := st.Bots().Get(owned.Owner)
-	return owned.Display, bot.Marked
 }
 
 // isOwned reports whether the user owns the requested nickname.

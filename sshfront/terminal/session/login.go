@@ -121,9 +121,12 @@ func (l *loginFlow) reclaimNick() { l.claimLoginNick(l.absence.name) }
 // claimLoginNick claims the nickname that the host chooses for this login, or ends the session if the host refuses it.
 // held is the nickname that the session had before, or zero.
 func (l *loginFlow) claimLoginNick(held lease.Nick) {
-	switch name, refusal := l.client.LoginNick(l.kind, held.Display); {
-	case refusal != nil:
-		l.screen.ShowRefusal(refusal.In(l.screen.Prefs.Lang))
+	switch name, err := l.client.LoginNick(l.kind, held.Display); {
+	case errors.Is(err, host.ErrUnsent):
+		l.screen.ShowRefusal(err.Error())
+		l.lifecycle.finish(endClusterUnreachable)
+	case err != nil:
+		l.screen.ShowRefusal(err.Error())
 		l.lifecycle.finish(endByCluster)
 	case held.Key != "" && name == held.Display:
 		l.claimNick(held)
@@ -201,6 +204,9 @@ func (l *loginFlow) handleClaimResult(n lease.Nick, a fsm.Answer, err error) {
 // handleClaimError handles a nickname claim that the cluster did not answer.
 func (l *loginFlow) handleClaimError(n lease.Nick, err error) {
 	switch p := l.lifecycle.lastActivePhase(); {
+	case p == attached && l.kind == clientkind.Resumable && !errors.Is(err, host.ErrUnsent):
+		l.queue.Requeue() // The client keeps the line, so that the next node ends this session, which may still claim.
+		l.lifecycle.finish(endOutcomeUnknown)
 	case p == attached:
 		l.reportRequestError(n.Display, err)
 	case p != reattaching:

@@ -6,12 +6,13 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
 
 const (
-	jobHasPersonsKey = "carol is a bot, but this is the key of alice.*log in as alice@"
+	jobHasPersonsKey = "(?i:carol) is a bot, but this is the key of alice.*log in as alice@"
 	botHasMembersKey = "This is the key of alice, but the bot has asked for another nickname.*log in as alice@"
 )
 
@@ -26,6 +27,11 @@ var (
 	jobOfOperator = restriction{
 		logged: jobOnPublicServer.logged, reason: jobHasPersonsKey, prepare: loginName("CAROL"),
 		apply: adminAction(append(fronttest.TeamCommands("alice", "carol"), fsm.AddOperator{Identity: testkey.ID("alice")}, markCarolAsBot)...),
+	}
+	jobOfRenamedBot = restriction{
+		logged: jobOnPublicServer.logged, reason: jobHasPersonsKey, prepare: loginName("carol"),
+		apply: adminAction(append(fronttest.TeamCommands("alice", "carol"), markCarolAsBot,
+			fsm.JoinTeam{Nick: fake.Name("deploy"), Owner: testkey.ID("carol")})...),
 	}
 	unlistedBot = restriction{
 		logged: jobOnPublicServer.logged, reason: botHasMembersKey,
@@ -103,6 +109,29 @@ func checkOwnBotMarkDoesNotExposeMemberWithPush(s *fronttest.Fixture) {
 	s.ApplyAsUser("alice", fsm.SetBot{Bot: true})
 	s.ApplyAsUser("alice", fsm.SetPush{Value: profile.On, Topic: "topic-of-alice"})
 	unlistedBot.checkNewClientIsRefused(s)
+}
+
+func checkOwnBotMarkDoesNotAdmitJob(s *fronttest.Fixture) {
+	s.ApplyAsUser("alice", fsm.SetBot{Bot: true})
+	jobOnPublicServer.checkNewClientIsRefused(s)
+}
+
+// The node cannot know that the job's own key is still not listed, so the job must try another node.
+func checkCutOffNodeRefusesNoJob(s *fronttest.Fixture) {
+	jobOfOperator.prepare(s)
+	jobOfOperator.apply(s)
+	s.SetQuorum(false)
+	v := s.TryOpen("ops")
+	s.Wait(s.Srv.Limits.Commit)
+	v.AssertExited(3, "cannot check your key|has no answer")
+}
+
+func TestNewUserMayTakeFreeNicknameOfBot(t *testing.T) {
+	fronttest.WithFixture(t, func(s *fronttest.Fixture) {
+		s.ApplyAdmin(markCarolAsBot, fsm.FreeNick{Key: "carol"})
+		s.User, s.Signer = "carol", testkey.Signer("stranger")
+		s.RunCommand("send lobby hello").AssertExited(0, "")
+	})
 }
 
 func TestKeyWithoutNicknameLearnsThatNicknameOfBotIsTaken(t *testing.T) {
