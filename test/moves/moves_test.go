@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/test/sim"
 	"moniker/test/support/long"
+	"moniker/test/support/testkey"
 )
 
 var (
@@ -75,6 +76,37 @@ func TestFinalStateFollowsEachClientsOrder(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A claim times out sooner than other requests, although its node still holds it.
+func TestNicknameThatWasAskedForDuringOutageDoesNotComeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ns := startNodes(t)
+		ns.set(setting.LeaseTTL, int64(longTTL))
+		u := ns.startTerminal("alice")
+		synctest.Sleep(time.Second)
+		u.send(request{typed: "/join " + u.room})
+		u.sendAndAwait("ready")
+		old := ns.nodeOf(u.nick)
+		for _, n := range ns.Nodes {
+			ns.Isolate(n)
+		}
+		u.send(request{typed: "/nick wrong"})
+		synctest.Sleep(20 * time.Second)
+		others := ns.Others(old)
+		ns.Net.Heal(others[0].Name, others[1].Name)
+		ns.Net.Heal(others[1].Name, others[0].Name)
+		ns.awaitMove(u, old)
+		hasRightNick := func(st *fsm.State) bool {
+			user, _ := st.Users().Get(testkey.ID(u.nick))
+			return user.Nick == "right"
+		}
+		u.confirm("after.", []request{{typed: "/nick right"}}, hasRightNick)
+		ns.heal()
+		if !ns.holds(hasRightNick) {
+			t.Error("the first /nick has taken effect after the second")
+		}
+	})
 }
 
 // playRound lets each user make a change and take it back while the victim is away.
@@ -147,12 +179,16 @@ func (ns *nodes) lapseLease(victim *sim.Node) {
 func (ns *nodes) failNextNode(victim *sim.Node, u *user) {
 	others := ns.Others(victim)
 	ns.SetRTT(others[0], others[1], 40*time.Millisecond) // so that the cut can fall between the commits of a login
-	var next *sim.Node
+	ns.cutFromClients(ns.awaitMove(u, victim))
+}
+
+// awaitMove waits until a user has a session on a node other than old, and returns that node.
+func (ns *nodes) awaitMove(u *user, old *sim.Node) (next *sim.Node) {
 	ns.Await(u.nick+" has moved", func() bool {
 		next = ns.nodeOf(u.nick)
-		return next != nil && next != victim
+		return next != nil && next != old
 	})
-	ns.cutFromClients(next)
+	return next
 }
 
 // confirm sends requests and then a message, until the message is posted and the condition holds. It repeats them,

@@ -23,17 +23,21 @@ import (
 // twoNodes is a fake cluster whose replica can fall behind.
 type twoNodes struct {
 	*fakecluster.Cluster
-	old, next *fronttest.Server
-	oldLog    fake.Tape
+	old, next       *fronttest.Server
+	oldLog, nextLog fake.Tape
 }
 
 func withTwoNodes(t *testing.T, test func(*testing.T, *twoNodes)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &twoNodes{Cluster: fakecluster.NewLagging(t)}
-		w.old = fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: &w.oldLog}) })
-		w.next = fronttest.StartServer(t, w.N2, nil)
+		w.old = fronttest.StartServer(t, w.N1, logTo(&w.oldLog))
+		w.next = fronttest.StartServer(t, w.N2, logTo(&w.nextLog))
 		test(t, w)
 	})
+}
+
+func logTo(log *fake.Tape) func(*sshfront.Config) {
+	return func(c *sshfront.Config) { c.Logger = hclog.New(&hclog.LoggerOptions{Output: log}) }
 }
 
 func sendHello(server *fronttest.Server, nick, replaces string) *fronttest.Bot {
@@ -63,6 +67,7 @@ func TestReplacedSessionEndsWithoutNamingOperator(t *testing.T) {
 		assertContains(t, "the bye", first.WaitForEvent("bye").Text, "its client has moved to another node")
 		synctest.Wait()
 		assertContains(t, "the old node's log", w.oldLog.String(), `because="the client has moved"`)
+		assertContains(t, "the next node's log", w.nextLog.String(), "moved: name=alice")
 		witness.WaitForEvent("disconnected")
 		event := strings.Split(witness.Out.String(), "\n")[witness.LinesRead-1]
 		assertContains(t, "the event of another user", event, `"client moved"`)

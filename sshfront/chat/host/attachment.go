@@ -145,9 +145,12 @@ func (a *Attachment) RecordClaim(n lease.Nick, answer fsm.Answer) {
 	default:
 		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.SharedQueue) // pace the logins, because one log entry can grant many at once
 		a.SetNick(n)
-		a.abandoned = nil
 		counts.begun.Add(1)
 		a.Log("joined")
+		if a.HasAbandonedSessions() {
+			a.Log("moved") // the old node usually loses the connection before it learns why
+			a.abandoned = nil
+		}
 	}
 }
 
