@@ -22,7 +22,7 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), 1, "", ""+
 		"moniker: nothing was changed, because this file would lock out 2 of 3 users: ben, cy.\n"+
 		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
-		"  If the ben who has the nickname now is another user: moniker admin nick release ben\n"+
+		"  If the ben who has the nickname now is another user, first sync without that name's lines, and run: moniker admin nick release ben\n"+
 		"  To agree, repeat the command with: --confirm ben\n")
 	if got := f.syncTeam("", "ben new"); strings.Contains(got.err, "--confirm") || !strings.Contains(got.err, "ben is in doubt") {
 		t.Errorf("--confirm is not enough for this file, and the refusal is: %s", got.err)

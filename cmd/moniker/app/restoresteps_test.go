@@ -55,23 +55,23 @@ func TestStepsAfterRestoreWorkInTheirOrder(t *testing.T) {
 	wantContains(t, output, "are operators, and can read all messages: alice, bob\n", " operator remove ")
 	startAndWait(t, c)
 	today := writeTeamFile(t, "alice", "bob", "carol", "mallory", "alex")
+	withoutAlex := writeTeamFile(t, "alice", "bob", "carol", "mallory")
 	steps := []struct {
 		span string
 		args []string
-		exit int
 	}{
-		{"ban add", []string{"ban", "add", "mallory"}, cli.Done},
-		{"key remove", []string{"key", "remove", "carol", fingerprintOf("phone")}, cli.Done},
-		{"operator remove", []string{"operator", "remove", "bob"}, cli.Done},
-		{"team sync team", []string{"team", "sync", today}, cli.Failed}, // alex stays in doubt
-		{"nick release NAME", []string{"nick", "release", "alex"}, cli.Done},
-		{"team sync", []string{"team", "sync", today}, cli.Done},
+		{"operator remove", []string{"operator", "remove", "bob"}},
+		{"ban add", []string{"ban", "add", "mallory"}},
+		{"key remove", []string{"key", "remove", "carol", fingerprintOf("phone")}},
+		{"team sync team", []string{"team", "sync", withoutAlex}},
+		{"nick release NAME", []string{"nick", "release", "alex"}},
+		{"team sync", []string{"team", "sync", today}},
 	}
 	for _, span := range commandsAfterRestore(t) {
 		if len(steps) == 0 || span != steps[0].span {
 			continue
 		}
-		if exit, out, errs := runMoniker(t, append([]string{"admin", "--dir", c.Dir}, steps[0].args...)...); exit != steps[0].exit {
+		if exit, out, errs := runMoniker(t, append([]string{"admin", "--dir", c.Dir}, steps[0].args...)...); exit != cli.Done {
 			t.Fatalf("%s exits with %d: %s%s", span, exit, out, errs)
 		}
 		steps = steps[1:]

@@ -115,10 +115,15 @@ func (p *planner) keyConflictHint(a account, key id.Fingerprint, owner id.Identi
 // nickOwnerHint returns advice on releasing the account's nickname if its lines have no key of the nickname's owner.
 // Otherwise it returns "".
 func (a account) nickOwnerHint(s *fsm.State) string {
-	if owner := a.nickOwner(s); owner == "" || a.listsKeyOf(s, owner) {
+	owner := a.nickOwner(s)
+	if owner == "" || a.listsKeyOf(s, owner) {
 		return ""
 	}
-	return fmt.Sprintf("If the %s who has the nickname now is another user: moniker admin nick release %s", a.name.Display, cli.QuoteArg(a.name.Display))
+	release := "moniker admin nick release " + cli.QuoteArg(a.name.Display)
+	if team, ofTeam := s.TeamNick(owner); ofTeam && team.Key == a.name.Key { // a team nickname cannot be released
+		return fmt.Sprintf("If the %s who has the nickname now is another user, first sync without that name's lines, and run: %s", a.name.Display, release)
+	}
+	return fmt.Sprintf("If the %s who has the nickname now is another user: %s", a.name.Display, release)
 }
 
 func keyAddCommand(user string, key id.Fingerprint) string {
