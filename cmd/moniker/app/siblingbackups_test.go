@@ -42,6 +42,17 @@ func TestNewServerBacksUpBesideItsDataAndKeepsBackupsOfEarlierCluster(t *testing
 	}
 }
 
+func TestRestoredServerBacksUpBesideItsData(t *testing.T) {
+	t.Parallel()
+	lost := newBootstrapConfig(t, "n1")
+	startAndWait(t, lost)
+	c, _ := restoreBackup(t, mustRunAdmin(t, lost, "backup"))
+	c.SiblingBackups = true
+	out, stop := startNode(t, c)
+	out.Await(t, "Backups with all messages go to ")
+	must(t, stop())
+}
+
 func TestServerWithUnusableSiblingWarnsAndIsNotDegraded(t *testing.T) {
 	t.Parallel()
 	c := newSiblingBackupsConfig(t)

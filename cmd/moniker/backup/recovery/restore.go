@@ -36,7 +36,7 @@ import (
 
 // RestoreCommand returns the command `moniker restore`.
 func RestoreCommand(s cmdio.Streams) *cobra.Command {
-	c := config.Config{Init: true}
+	c := config.Config{Init: true, SiblingBackups: true}
 	var from, check string
 	cmd := cli.Command("restore", "create a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
 		switch {
@@ -128,6 +128,9 @@ func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams)
 	}, s.Err); err != nil {
 		return err
 	}
+	// The new cluster gets the default backups, as after --init. A node of the package or in a container cannot create
+	// that directory, and has another.
+	_, _ = c.SiblingBackupDir(r, true)
 	fmt.Fprintf(s.Out, "%sRestored the backup that %s created on %s: %s.\n", warning, safe.Line(b.Node),
 		formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")

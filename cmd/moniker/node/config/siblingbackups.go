@@ -15,8 +15,8 @@ import (
 const siblingSuffix = ".backups"
 
 // SiblingBackupDir returns DIR.backups, the directory beside the data directory, if it exists and the node has no other
-// choice for its backups. It creates the directory if --init has just created a cluster, which the argument
-// bootstrapped reports. The data directory must exist.
+// choice for its backups. It creates the directory if --init or a restore has just created a cluster, which the
+// argument bootstrapped reports. The data directory must exist.
 //
 // An error says why the directory cannot be created or used, and must not keep the node from starting. The caller must
 // not save the path, because the data directory may be moved to a place where the path is wrong.
