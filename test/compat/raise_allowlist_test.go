@@ -58,7 +58,8 @@ func TestRaisePreservesAllowlistedKeys(t *testing.T) {
 	open := openTerminalSession(t, n2, "bob2")
 	jobFile := filepath.Join(base, "authorized_keys")
 	must(t, os.WriteFile(jobFile, []byte(os.Expand("$bob2\n$carol\n$erin\n$newcomer\n$late\n", fingerprint)), 0o600))
-	n1.RetryAdmin(t, "allow", "sync", jobFile)
+	const staysOut = "lists a removed key, which stays out: carol2"
+	n1.Admin(t, "allow", "sync", jobFile).Want(t, 1, staysOut)
 	beforeSync := want
 	want.listed = []string{"bob2", "erin", "late", "newcomer"}
 	want.refused = append([]string{"bob", "bob3", "carol2"}, want.refused...)
@@ -69,7 +70,7 @@ func TestRaisePreservesAllowlistedKeys(t *testing.T) {
 	for file, inBackup := range map[string]expectedAccess{oldBackup: beforeSync, n1.takeBackup(t): want} {
 		restored := restoreCluster(t, program, file)
 		inBackup.check(t, restored)
-		restored.RetryAdmin(t, "allow", "sync", jobFile)
+		restored.Admin(t, "allow", "sync", jobFile).Want(t, 1, staysOut)
 		want.check(t, restored)
 	}
 }
