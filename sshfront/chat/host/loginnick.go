@@ -68,8 +68,9 @@ func (r nickRequest) checkJob(st *fsm.State) *lang.Phrase {
 	}
 	requested, _ := nick.Parse(r.name)
 	_, namesBot := chat.MarkedBotNamed(st, lease.Nick(requested))
-	// A key without another nickname has no person to act as. Its claim reports if the nickname is taken.
-	if own := r.bestOwnNick(st); namesBot && own.Key != requested.Key {
+	own := nickRequest{who: r.who}.bestOwnNick(st)
+	// A key that has never had another nickname has no person to act as. Its claim reports if the nickname is taken.
+	if namesBot && own.Key != "" && own.Key != requested.Key {
 		return lang.New("%s is a bot, but this is the key of %s.\n"+
 			"A job needs its own listed key: ssh -i KEY. If you are %[2]s, log in as %[2]s@HOST.", requested.Display, own.Display)
 	}

@@ -33,6 +33,10 @@ var (
 		apply: adminAction(append(fronttest.TeamCommands("alice", "carol"), markCarolAsBot,
 			fsm.JoinTeam{Nick: fake.Name("deploy"), Owner: testkey.ID("carol")})...),
 	}
+	jobAfterNicknamesExpired = restriction{
+		logged: jobOnPublicServer.logged, reason: jobHasPersonsKey, prepare: loginName("carol"),
+		apply: adminAction(markCarolAsBot, fsm.FreeNick{Key: "carol"}, fsm.FreeNick{Key: "alice"}),
+	}
 	unlistedBot = restriction{
 		logged: jobOnPublicServer.logged, reason: botHasMembersKey,
 		prepare: loginName("builds"), apply: adminAction(fronttest.TeamCommands("alice")...),

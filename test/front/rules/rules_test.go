@@ -116,6 +116,7 @@ var rules = []rule{
 	{"admission/job with a person's key", isJob, jobOnPublicServer.checkNewClientIsRefused},
 	{"admission/job with an operator's key", isJob, jobOfOperator.checkNewClientIsRefused},
 	{"admission/job of a renamed bot", isJob, jobOfRenamedBot.checkNewClientIsRefused},
+	{"admission/job whose nickname is free", isJob, jobAfterNicknamesExpired.checkNewClientIsRefused},
 	{"admission/job with the key of a person who has run a bot", isJob, checkOwnBotMarkDoesNotAdmitJob},
 	{"admission/job at a cut-off node", func(w fronttest.Interface) bool { return isJob(w) && getsExitStatusFromNode(w) }, checkCutOffNodeRefusesNoJob},
 	{"admission/unlisted bot with a member's key", isBot, unlistedBot.checkNewClientIsRefused},
