@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/test/support/rig"
@@ -51,6 +52,20 @@ func TestRestoredServerBacksUpBesideItsData(t *testing.T) {
 	out, stop := startNode(t, c)
 	out.Await(t, "Backups with all messages go to ")
 	must(t, stop())
+}
+
+func TestRestoreReportsUnusableSibling(t *testing.T) {
+	t.Parallel()
+	lost := newBootstrapConfig(t, "n1")
+	startAndWait(t, lost)
+	file := writeTempFile(t, mustRunAdmin(t, lost, "backup"))
+	dir := filepath.Join(t.TempDir(), "n2")
+	must(t, os.WriteFile(dir+".backups", nil, 0o600))
+	exit, out, errs := runMoniker(t, "restore", "--dir", dir, "--from", file, "--name", "n2")
+	if exit != cli.Done {
+		t.Fatalf("exit status %d: %s", exit, errs)
+	}
+	wantContains(t, out, "takes no backups until it gets --backup-dir", "n2.backups is not a directory")
 }
 
 func TestServerWithUnusableSiblingWarnsAndIsNotDegraded(t *testing.T) {

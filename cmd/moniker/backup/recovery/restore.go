@@ -128,13 +128,13 @@ func restore(ctx context.Context, c config.Config, from string, s cmdio.Streams)
 	}, s.Err); err != nil {
 		return err
 	}
-	// The new cluster gets the default backups, as after --init. A node of the package or in a container cannot create
-	// that directory, and has another.
-	_, _ = c.SiblingBackupDir(r, true)
 	fmt.Fprintf(s.Out, "%sRestored the backup that %s created on %s: %s.\n", warning, safe.Line(b.Node),
 		formatTimestamp(b.Made), summarizeContents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysFromHeader(b.Header), "the backup")
 	io.WriteString(s.Out, accessWarning+optionsWarning)
+	if _, err := c.SiblingBackupDir(r, true); err != nil {
+		fmt.Fprintf(s.Out, "Outside the package and the containers, this node takes no backups until it gets --backup-dir: %s.\n", err)
+	}
 	printNextSteps(s.Out, c.Dir, r)
 	io.WriteString(s.Out, cleared.reapplyInstructions(c.Dir))
 	printAccessAdvice(s.Out, c.Dir, b.State)
