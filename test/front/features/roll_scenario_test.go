@@ -697,10 +697,11 @@ type execResult struct {
 	out, errors string
 }
 
-// exec runs a command over SSH. It reuses the user's connection, because a handshake takes longer than a roll.
+// exec runs a command over SSH. It reuses the user's connection, because a handshake takes longer than a roll. After a
+// rename it connects again, because the old login name may pass to a bot.
 func (s *rollScenario) exec(u *modelUser, command string) execResult {
 	s.request = u.key + " runs " + command
-	if s.clients[u] == nil {
+	if s.clients[u] == nil || s.clients[u].User() != u.nick {
 		s.clients[u] = s.server.Dial(u.nick, u.key)
 	}
 	<-time.After(time.Second) // in virtual time, to stay below the connection's rate limit
