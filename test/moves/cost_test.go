@@ -1,14 +1,12 @@
 package moves
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"moniker/fsm/setting"
-	"moniker/test/sim"
 	"moniker/test/support/long"
 )
 
@@ -39,7 +37,7 @@ func (u *user) assertCommandsOfMove(after string, want int, act func()) {
 	before := u.proposals.Load()
 	u.cutFromClients(old)
 	act()
-	u.Await(u.nick+" has moved", func() bool { return !slices.Contains([]*sim.Node{nil, old}, u.nodeOf(u.nick)) })
+	u.awaitMove(u, old)
 	synctest.Sleep(time.Second)
 	if got := int(u.proposals.Load() - before); got != want {
 		u.t.Errorf("the move of %s after %s takes %d further commands, want %d", u.nick, after, got, want)
