@@ -90,7 +90,7 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	stopNode(t, d.nodes["chat1"], syscall.SIGINT)
 	run = d.startDrill(script)
 	d.answerDrill(run, 4, everybody)
-	d.checkDrillResult(run, exitRefused, `^chat1: the push test failed\n12 of 12 have answered`)
+	d.checkDrillResult(run, exitRefused, `^moniker-chat1: the push test failed\n12 of 12 have answered`)
 	d.restartNode("chat1")
 
 	t.Log("A follower has a bad token. All answer.")
@@ -99,7 +99,7 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 	d.mustRun("chat1", "moniker admin node lead chat1")
 	run = d.startDrill(script)
 	d.answerDrill(run, 5, everybody)
-	d.checkDrillResult(run, exitRefused, `^chat2: the push test failed\n12 of 12 have answered .*\n$`)
+	d.checkDrillResult(run, exitRefused, `^moniker-chat2: the push test failed\n12 of 12 have answered .*\n$`)
 	run.Err.Await(t, "HTTP 401")
 }
 
