@@ -151,20 +151,21 @@ func MayLogInAs(st *fsm.State, key id.Fingerprint, user string) bool {
 	if !admitted || err != nil {
 		return admitted
 	}
-	bot, isBot := MarkedBotNamed(st, lease.Nick(name))
-	return !IsOwnedByOther(st, who, lease.Nick(name)) && (!isBot || bot == who)
+	named := UserNamedAtLogin(st, lease.Nick(name))
+	return named == "" || named == who
 }
 
-// MarkedBotNamed returns the bot that a nickname names, if an operator has marked that bot. A free nickname names its
-// last owner, because a job keeps its login name after its bot was renamed, or its nickname has expired.
-func MarkedBotNamed(st *fsm.State, n lease.Nick) (id.Identity, bool) {
-	owned, isOwned := lookup.Owner(st, n)
-	who := owned.Owner
-	if !isOwned {
-		last, _ := lookup.LastOwner(st, n.Key)
-		who = last.Identity
+// UserNamedAtLogin returns the user whom a login under nickname n names, or "" if there is none. That is the owner of n
+// or of a look-alike. A free nickname names its last owner if an operator has marked that user as a bot, because a job
+// keeps its login name after its bot was renamed, or its nickname has expired.
+func UserNamedAtLogin(st *fsm.State, n lease.Nick) id.Identity {
+	if owned, isOwned := lookup.Owner(st, n); isOwned {
+		return owned.Owner
 	}
-	return who, IsMarkedBot(st, who)
+	if last, _ := lookup.LastOwner(st, n.Key); IsMarkedBot(st, last.Identity) {
+		return last.Identity
+	}
+	return ""
 }
 
 // IsMarkedBot reports whether an operator has marked a user as a bot.

@@ -67,7 +67,7 @@ func (r nickRequest) checkJob(st *fsm.State) *lang.Phrase {
 		return nil
 	}
 	requested, _ := nick.Parse(r.name)
-	_, namesBot := chat.MarkedBotNamed(st, lease.Nick(requested))
+	namesBot := chat.IsMarkedBot(st, chat.UserNamedAtLogin(st, lease.Nick(requested)))
 	own := nickRequest{who: r.who}.bestOwnNick(st)
 	// A key that has never had another nickname has no person to act as. Its claim reports if the nickname is taken.
 	if namesBot && own.Key != "" && own.Key != requested.Key {
