@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/rig"
 )
 
 func TestSiblingOfMountPointIsUsedButNotCreated(t *testing.T) {
 	c, sibling := newInitConfig(t)
 	if err := syscall.Mount("tmpfs", c.Dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("this user cannot mount: %v", err)
+		rig.SkipUnavailable(t, "this user cannot mount: "+err.Error())
 	}
 	t.Cleanup(func() { must(t, syscall.Unmount(c.Dir, 0)) })
 	if dir, err := c.SiblingBackupDir(datadir.Record{}, true); dir != "" || err == nil || !strings.Contains(err.Error(), "volume of its own") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/rig"
 )
 
 func must(t *testing.T, err error) {
@@ -101,7 +102,7 @@ func TestSiblingBackupDirMustBeOwnDirectoryOutsideDataDir(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.needsRoot && os.Geteuid() != 0 {
-				t.Skip("only root can give a file to another user")
+				rig.SkipUnavailable(t, "only root can give a file to another user")
 			}
 			config, sibling := newInitConfig(t)
 			c.prepare(t, config.Dir, sibling)
