@@ -117,7 +117,7 @@
 // command must still answer BadValue.
 //
 // To add an event, add its kind before endOfKinds in turn/turn.go, and emit it where the state changes. A new field
-// of turn.Event must not change the hash of existing events. Route the event in sshfront/chat/host/routes.go.
+// of turn.Event must not change the hash of existing events. Route the event in sshfront/chat/fanout/routes.go.
 // Show it to users (sshfront/chat/texts/events.go), to scripts and bots (sshfront/chat/record/event.go and
 // sshfront/bot/schema.json) and in admin watch (cmd/moniker/admin/event.go), or list it as hidden in their tests.
 // These tests fail until that is done:

@@ -9,7 +9,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/fanout"
+	"moniker/sshfront/wakeup"
 )
 
 // connSet is the set of open, authenticated connections.
@@ -45,7 +46,7 @@ func (s *connSet) list() []*conn {
 // events, because a node that was partitioned may never see the events. It returns when ctx ends.
 func (s *Server) enforceBans(ctx context.Context) {
 	cluster := s.Cluster
-	feedChanged := host.NewSignal()
+	feedChanged := wakeup.NewSignal()
 	defer cluster.Feed().Watch(feedChanged.Raise)()
 	var seen *ban.Networks
 	cursor := cluster.Feed().Head()
@@ -74,7 +75,7 @@ func (s *Server) enforceBans(ctx context.Context) {
 
 // scanForOperatorRemoval reads all events after the cursor. It returns the new cursor and reports whether an operator
 // may have been removed.
-func scanForOperatorRemoval(feed host.Feed, cursor uint64) (next uint64, operatorRemoved bool) {
+func scanForOperatorRemoval(feed fanout.Feed, cursor uint64) (next uint64, operatorRemoved bool) {
 	const batch = 256
 	for {
 		events, next, skipped := feed.Next(cursor, batch)

@@ -5,6 +5,7 @@
 //
 // This package is the SSH server. Below it, each directory imports only those before it:
 //
+//	wakeup/     lets a goroutine wait for a signal or a duration
 //	text/       parses, cleans, translates and formats text, and knows no users or rooms
 //	limit/      protects a node from its clients
 //	reconnect/  finds a node for a client
@@ -24,7 +25,9 @@
 //	limit/gate         admits the connection, and reads the client's address from a load balancer
 //	limit/budget       limits its memory
 //	chat/pubkey        decides which keys can log in, and whom a certificate logs in as
+//	limit/loglimit     keeps its refusals from filling the log
 //	chat/clientkind    says whether a person or a program has connected
+//	chat/admission     decides whether it may log in, and under which nickname
 //	text/nick          checks the nickname, and detects look-alikes
 //	chat/keycode       has the codes that add another device
 //
@@ -32,11 +35,13 @@
 //
 //	terminal/session   runs one terminal or pipe, and drives the steps below
 //	terminal/line      edits the line
+//	wakeup             wakes the session when there is work
 //	terminal/queue     holds it, with its audience, until the cluster accepts it
 //
 // Or a program sends the line:
 //
 //	exec               runs `ssh host COMMAND`
+//	exec/cmdsession    keeps its session, and retries its changes
 //	text/flaghelp      lists a command's flags in its help
 //	bot                serves the moniker-json protocol
 //	text/plain         converts piped bytes and files to plain text
@@ -51,12 +56,16 @@
 //	chat/lookup        finds the owner of a nickname, and the connected users
 //	text/safe          removes unsafe characters
 //	chat               builds the command for all interfaces, with the Audience and Consent invariants
-//	chat/host          applies the rules of access and the rate limit, and proposes the command
+//	limit/ratelimit    delays a user who is too fast
+//	chat/host          has the client's session in the cluster, and proposes the command
+//	chat/auditlog      first records a command by which an operator opens a private room
+//	chat/propose       says what can become of the proposal
 //
-// The cluster commits the command. On every node, chat/host wakes the sessions that its event concerns, and the
-// line reaches the other screens:
+// The cluster commits the command, and on every node the line reaches the other screens:
 //
+//	chat/fanout        wakes the sessions that its event concerns
 //	limit/scheduler    decides when each session runs
+//	chat/delivery      hands a session the events that its user may read
 //	terminal/timeline  turns events into rows of text
 //	chat/mention       decides whom a message addresses
 //	text/match         finds a nickname, a keyword or a search term in a text

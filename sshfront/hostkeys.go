@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/slash"
+	"moniker/sshfront/wakeup"
 )
 
 // These OpenSSH requests let clients learn all host keys of a server, so that the server can rotate its key. They are
@@ -45,8 +46,8 @@ const keysCurrentAfter = 30 * time.Second
 type hostKeyAnnouncer struct {
 	conn     *conn
 	shown    slash.HostKey
-	changed  host.Signal // raised when the server's host keys change
-	answered chan func() // callbacks that the connection's loop runs after handling all queued requests
+	changed  wakeup.Signal // raised when the server's host keys change
+	answered chan func()   // callbacks that the connection's loop runs after handling all queued requests
 
 	announced bool // the first announcement was sent or skipped
 	mayProve  bool // a client may request proof once per announcement
@@ -59,7 +60,7 @@ type hostKeyAnnouncer struct {
 }
 
 func newHostKeyAnnouncer(c *conn, shown ssh.PublicKey) *hostKeyAnnouncer {
-	return &hostKeyAnnouncer{conn: c, shown: describeKey(shown), changed: host.NewSignal(), answered: make(chan func()), mayProve: true}
+	return &hostKeyAnnouncer{conn: c, shown: describeKey(shown), changed: wakeup.NewSignal(), answered: make(chan func()), mayProve: true}
 }
 
 // state returns the connection's host key status, for use by its sessions.

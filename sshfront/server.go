@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/limit/budget"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/terminal/session"
+	"moniker/sshfront/wakeup"
 )
 
 // proxyHeaderTimeout is how long a load balancer has to send its PROXY header. It is long enough for TCP to
@@ -108,7 +109,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		default: // a possibly temporary error, such as too many open files
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.Logger.Warn("cannot accept a connection", "error", err, "again in", pause)
-			sleepContext(ctx, pause)
+			wakeup.Sleep(ctx, pause)
 		}
 	}
 }
@@ -229,14 +230,4 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 			c.serve(ctx)
 		})
 	})
-}
-
-// sleepContext sleeps for d or until ctx ends.
-func sleepContext(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
+	"moniker/sshfront/wakeup"
 )
 
 // A client is suspended when it stops responding, for example because the laptop is asleep, ssh is stopped or the
@@ -46,13 +47,13 @@ func (c *conn) waitForSilentClient(ctx context.Context, timeout time.Duration) {
 		switch {
 		case silent < timeout: // the client sent input but has not replied to the keepalive yet
 			c.resume()
-			sleepContext(ctx, min(tcpTimeoutStep, timeout-silent))
+			wakeup.Sleep(ctx, min(tcpTimeoutStep, timeout-silent))
 		case silent >= hold:
 			c.drop(dropSilent)
 			return
 		default:
 			c.suspend()
-			sleepContext(ctx, min(tcpTimeoutStep, hold-silent))
+			wakeup.Sleep(ctx, min(tcpTimeoutStep, hold-silent))
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/delivery"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/record"
@@ -26,14 +28,15 @@ type event struct {
 // annotator adds reader-specific details to the events or messages of one page.
 type annotator struct {
 	client     *host.Client
-	quoter     host.Quoter
-	classifier host.MentionClassifier
+	quoter     delivery.Quoter
+	classifier delivery.MentionClassifier
 }
 
 // newAnnotator returns an annotator for the client. page holds the messages that were just read, oldest first, and
 // may be nil.
 func newAnnotator(c *host.Client, page []chathistory.Said) *annotator {
-	return &annotator{c, host.Quoter{Client: c, Page: page}, host.MentionClassifier{Client: c}}
+	to := c.Recipient()
+	return &annotator{c, delivery.Quoter{To: to, Page: page}, delivery.MentionClassifier{To: to}}
 }
 
 // annotateEvent converts e to its protocol form. It returns false if e is not shown to readers.
@@ -51,13 +54,13 @@ func (a *annotator) annotateEvent(e *turn.Event) (event, bool) {
 		switch r.Event {
 		case record.Joined, record.Left:
 			out.Online = lookup.Connected(st, r.Owner)
-			if host.ShouldAnnounce(st, r.Room, r.Owner) {
+			if fanout.ShouldAnnounce(st, r.Room, r.Owner) {
 				out.Rooms = []string{r.Room}
 			}
 		case record.Connected, record.Disconnected, record.Renamed:
 			out.Online = lookup.Connected(st, r.Owner)
 			for _, room := range st.Rooms().OfUser(r.Owner) {
-				if a.client.Reads(st, room) && host.ShouldAnnounce(st, room, r.Owner) {
+				if a.client.Reads(st, room) && fanout.ShouldAnnounce(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)
 				}
 			}

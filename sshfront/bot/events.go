@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/fsmtime"
@@ -15,18 +16,18 @@ import (
 // report of what may be missing, followed by the retained messages.
 type eventPager struct {
 	client   *host.Client
-	reader   *host.Reader
-	follower *host.Follower // follows the events of the reader field
+	reader   *delivery.Reader
+	follower *delivery.Follower // follows the events of the reader field
 }
 
 // newEventPager returns a pager for the session's events that starts after the given event.
 func newEventPager(user *host.Attachment, after id.Event) eventPager {
-	reader := user.NewReader()
+	reader := user.Events.NewReader()
 	return eventPager{client: user.Client(), reader: reader, follower: reader.FollowAfter(after)}
 }
 
 // next returns the objects of the next page and reports whether more may be available immediately. The only possible
-// error is host.ErrAccessDenied.
+// error is delivery.ErrAccessDenied.
 func (e *eventPager) next() (page []any, more bool, err error) {
 	u, more, err := e.follower.Next()
 	if err != nil {
@@ -54,7 +55,7 @@ func (e *eventPager) hasReached(cursor uint64) bool {
 
 // buildSkippedEvent returns the event that lists the gaps before a page. A gap that covers all places is expanded
 // into one gap for each of the bot's places.
-func (e *eventPager) buildSkippedEvent(page host.Page) skippedEvent {
+func (e *eventPager) buildSkippedEvent(page delivery.Page) skippedEvent {
 	missing := skippedEvent{Event: record.Skipped, After: record.ID(page.After), Places: []gap{}, Incomplete: page.Missing.Flags().Incomplete}
 	who, listed := e.client.Identity(), map[string]bool{}
 	for _, g := range page.Missing.Gaps {

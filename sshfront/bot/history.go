@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/text/when"
@@ -39,16 +39,16 @@ func (j *requestJob) readHistory() (requestPlan, error) {
 	if err != nil {
 		return requestPlan{}, err
 	}
-	return j.listMessages(host.Selection{Place: c.Place})
+	return j.listMessages(delivery.Selection{Place: c.Place})
 }
 
 func (j *requestJob) readMentions() (requestPlan, error) {
-	return j.listMessages(host.Selection{Mentions: true, Read: j.state.positions.get})
+	return j.listMessages(delivery.Selection{Mentions: true, Read: j.state.positions.get})
 }
 
 // listMessages responds with one page of the selected messages. The request sets the bounds, and whether the page
 // holds the newest or the oldest messages.
-func (j *requestJob) listMessages(selection host.Selection) (s requestPlan, err error) {
+func (j *requestJob) listMessages(selection delivery.Selection) (s requestPlan, err error) {
 	limit, from, err := j.pageBounds()
 	if err != nil {
 		return s, err
@@ -59,7 +59,7 @@ func (j *requestJob) listMessages(selection host.Selection) (s requestPlan, err 
 		return s, badRequestf("The fields since and until must be times. %v", err)
 	}
 	selection.Backward, selection.From = !j.First, from
-	page, next, err := j.user.Client().List(selection, chathistory.Budget{Rows: limit, Bytes: maxBytes, Work: maxWork})
+	page, next, err := j.user.Recipient().List(selection, chathistory.Budget{Rows: limit, Bytes: maxBytes, Work: maxWork})
 	if err != nil {
 		return s, notInRoomError(j.place)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"moniker/fsm/ban"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/plain"
 )
 
@@ -13,7 +13,7 @@ import (
 type requestKind struct {
 	name   string
 	fields string // space-separated fields accepted in addition to "do" and "id"
-	cost   host.Cost
+	cost   ratelimit.Cost
 	run    func(*requestJob) (requestPlan, error) // handler that plans the request or returns a refusal; called again if the cluster did not respond
 }
 
@@ -25,46 +25,46 @@ func requestKinds() []requestKind {
 		onUser  = "room nick owner "
 	)
 	return []requestKind{
-		{doHello, "version after nick person replaces", host.CostWrite, (*requestJob).refuseRepeatedHello},
-		{doSay, inPlace + "text emote verbatim call reply_to", host.CostWrite, (*requestJob).postMessage},
-		{"edit", inPlace + "of text", host.CostWrite, (*requestJob).edit},
-		{"delete", inPlace + "of", host.CostWrite, (*requestJob).deleteMessage},
-		{"react", inPlace + "of text", host.CostWrite, reactionHandler(true)},
-		{"unreact", inPlace + "of text", host.CostWrite, reactionHandler(false)},
-		{"read", inPlace + "of", host.CostRead, (*requestJob).markRead},
+		{doHello, "version after nick person replaces", ratelimit.Write, (*requestJob).refuseRepeatedHello},
+		{doSay, inPlace + "text emote verbatim call reply_to", ratelimit.Write, (*requestJob).postMessage},
+		{"edit", inPlace + "of text", ratelimit.Write, (*requestJob).edit},
+		{"delete", inPlace + "of", ratelimit.Write, (*requestJob).deleteMessage},
+		{"react", inPlace + "of text", ratelimit.Write, reactionHandler(true)},
+		{"unreact", inPlace + "of text", ratelimit.Write, reactionHandler(false)},
+		{"read", inPlace + "of", ratelimit.Read, (*requestJob).markRead},
 
-		{"history", inPlace + "after before since until limit first page", host.CostRead, (*requestJob).readHistory},
-		{"mentions", "after before limit first page", host.CostRead, (*requestJob).readMentions},
-		{"search", inPlace + "text limit page", host.CostRead, (*requestJob).searchMessages},
+		{"history", inPlace + "after before since until limit first page", ratelimit.Read, (*requestJob).readHistory},
+		{"mentions", "after before limit first page", ratelimit.Read, (*requestJob).readMentions},
+		{"search", inPlace + "text limit page", ratelimit.Read, (*requestJob).searchMessages},
 
-		{"rooms", "room joined page", host.CostRead, (*requestJob).listRooms},
-		{"conversations", "page", host.CostRead, (*requestJob).listConversations},
-		{"members", "room page", host.CostRead, (*requestJob).listMembers},
-		{"who", "page", host.CostRead, (*requestJob).listOnlineUsers},
-		{"whois", "nick owner", host.CostRead, (*requestJob).whois},
-		{"bans", "room", host.CostRead, (*requestJob).listBans},
+		{"rooms", "room joined page", ratelimit.Read, (*requestJob).listRooms},
+		{"conversations", "page", ratelimit.Read, (*requestJob).listConversations},
+		{"members", "room page", ratelimit.Read, (*requestJob).listMembers},
+		{"who", "page", ratelimit.Read, (*requestJob).listOnlineUsers},
+		{"whois", "nick owner", ratelimit.Read, (*requestJob).whois},
+		{"bans", "room", ratelimit.Read, (*requestJob).listBans},
 
-		{"join", "room", host.CostWrite, (*requestJob).join},
-		{doLeave, "room", host.CostWrite, (*requestJob).leave},
-		{"topic", "room text", host.CostWrite, (*requestJob).setTopic},
-		{"invite", onUser, host.CostWrite, (*requestJob).invite},
-		{"kick", onUser + "reason", host.CostWrite, (*requestJob).kick},
-		{"ban", onUser + "reason for_ms", host.CostWrite, banHandler(ban.Out)},
-		{"unban", onUser, host.CostWrite, unbanHandler(ban.Out)},
-		{"mute", onUser + "reason for_ms", host.CostWrite, banHandler(ban.Mute)},
-		{"unmute", onUser, host.CostWrite, unbanHandler(ban.Mute)},
-		{"op", onUser, host.CostWrite, setOperatorHandler(true)},
-		{"deop", onUser, host.CostWrite, setOperatorHandler(false)},
+		{"join", "room", ratelimit.Write, (*requestJob).join},
+		{doLeave, "room", ratelimit.Write, (*requestJob).leave},
+		{"topic", "room text", ratelimit.Write, (*requestJob).setTopic},
+		{"invite", onUser, ratelimit.Write, (*requestJob).invite},
+		{"kick", onUser + "reason", ratelimit.Write, (*requestJob).kick},
+		{"ban", onUser + "reason for_ms", ratelimit.Write, banHandler(ban.Out)},
+		{"unban", onUser, ratelimit.Write, unbanHandler(ban.Out)},
+		{"mute", onUser + "reason for_ms", ratelimit.Write, banHandler(ban.Mute)},
+		{"unmute", onUser, ratelimit.Write, unbanHandler(ban.Mute)},
+		{"op", onUser, ratelimit.Write, setOperatorHandler(true)},
+		{"deop", onUser, ratelimit.Write, setOperatorHandler(false)},
 
-		{"nick", "nick", host.CostWrite, (*requestJob).changeName},
-		{"away", "text", host.CostWrite, func(j *requestJob) (requestPlan, error) {
+		{"nick", "nick", ratelimit.Write, (*requestJob).changeName},
+		{"away", "text", ratelimit.Write, func(j *requestJob) (requestPlan, error) {
 			return planProposal(j.actor().SetAway(plain.SafeLine(j.Text)))
 		}},
-		{"back", "", host.CostWrite, func(j *requestJob) (requestPlan, error) { return planProposal(j.actor().ClearAway()) }},
-		{"offer", "bot commands", host.CostWrite, (*requestJob).registerCommands},
-		{doCommand, inPlace + "text", host.CostWrite, (*requestJob).runSlashCommand},
-		{"sync", "", host.CostRead, func(*requestJob) (requestPlan, error) { return requestPlan{sync: true}, nil }},
-		{"quit", "", host.CostRead, func(*requestJob) (requestPlan, error) { return requestPlan{quit: true}, nil }},
+		{"back", "", ratelimit.Write, func(j *requestJob) (requestPlan, error) { return planProposal(j.actor().ClearAway()) }},
+		{"offer", "bot commands", ratelimit.Write, (*requestJob).registerCommands},
+		{doCommand, inPlace + "text", ratelimit.Write, (*requestJob).runSlashCommand},
+		{"sync", "", ratelimit.Read, func(*requestJob) (requestPlan, error) { return requestPlan{sync: true}, nil }},
+		{"quit", "", ratelimit.Read, func(*requestJob) (requestPlan, error) { return requestPlan{quit: true}, nil }},
 	}
 }
 

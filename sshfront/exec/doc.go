@@ -1,5 +1,6 @@
 // Package exec runs the commands that need no terminal: `ssh host COMMAND`. It receives all its dependencies in a
-// Channel, and has no access to the server or the connection. Package host enforces permissions and rate limits.
+// Channel, and has no access to the server or the connection. Package host applies the rules of admission and the
+// rate limits, and package cmdsession keeps a command's session and retries its changes.
 //
 // The commands send, join, part, tail -f and mentions -f open a session, which operators can list and end. The other
 // commands have no session. They stop as soon as their client loses access to the server.

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/words"
 )
@@ -156,7 +157,7 @@ func (c command) exit(err error) int {
 	c.Cancel(nil) // cancel first, so that printing the error does not block on a client that is not reading
 	var end *host.End
 	switch {
-	case errors.Is(err, host.ErrUnknown):
+	case errors.Is(err, propose.ErrUnknown):
 		c.refuse("%v", err)
 		return exitUnknown
 	case cause == errStopping:
@@ -165,7 +166,7 @@ func (c command) exit(err error) int {
 		c.state.reported = true
 	case cause != nil: // the client has left, or Run will report that its access was revoked
 		return exitRefused
-	case errors.Is(err, host.ErrUnsent), host.DeclineReason(err) != nil:
+	case errors.Is(err, propose.ErrUnsent), propose.DeclineReason(err) != nil:
 		c.refuse("%v", err)
 		return exitUnreachable
 	}

@@ -6,7 +6,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/sshfront/chat/export"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/limit/ratelimit"
 )
 
 const exportHelp = `The first line has your nicknames, keys, addresses, preferences and rooms. Each
@@ -32,7 +32,7 @@ func (c command) export() int {
 		if pages == 1 { // beginRead has already counted the first page
 			return nil
 		}
-		return c.Client.Throttle(c.ctx, host.CostRead)
+		return c.Client.Throttle(c.ctx, ratelimit.Read)
 	}}.Own(c.ctx, c.Client.Identity())
 	exit := exitDone
 	switch {

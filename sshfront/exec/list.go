@@ -10,10 +10,10 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
@@ -22,7 +22,7 @@ import (
 
 // beginRead waits until a read is allowed, and warns the user if the result may be stale.
 func (c command) beginRead() error {
-	if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil {
+	if err := c.Client.Throttle(c.ctx, ratelimit.Read); err != nil {
 		return err
 	}
 	c.warnIfStale()

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/record"
 )
 
@@ -20,7 +20,7 @@ not make you appear connected.`
 
 // printMentions prints the direct messages and mentions that are addressed to the user, across all places.
 func (c command) printMentions() int {
-	return (&readCommand{c: c, mentions: true}).run(host.AllMessages, true)
+	return (&readCommand{c: c, mentions: true}).run(delivery.AllMessages, true)
 }
 
 // formatMentionLine formats a message as one line. The line begins with the message ID, which can be passed to

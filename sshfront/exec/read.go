@@ -16,10 +16,12 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/chat/texts"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/amount"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
@@ -42,7 +44,7 @@ type readCommand struct {
 	after  record.ID
 	before record.ID
 	period search.Period
-	quoter host.Quoter // resolves quotes for the current page
+	quoter delivery.Quoter // resolves quotes for the current page
 	json   bool
 	raw    bool
 	outage host.Outage
@@ -72,7 +74,7 @@ const (
 	eventServing = "serving"
 )
 
-func (c command) runHistory() int { return (&readCommand{c: c}).run(host.AllMessages, false) }
+func (c command) runHistory() int { return (&readCommand{c: c}).run(delivery.AllMessages, false) }
 
 func (c command) runTail() int { return (&readCommand{c: c}).run(defaultTailCount, true) }
 
@@ -121,7 +123,7 @@ func (r *readCommand) run(last int, mayFollow bool) int {
 		return c.usageError("give --json or --raw, not both.")
 	}
 	if after != "" && r.last == last {
-		r.last = host.AllMessages
+		r.last = delivery.AllMessages
 	}
 	if follow {
 		return c.exit(r.follow(args))
@@ -162,7 +164,7 @@ func (r *readCommand) showHistory(args []string) error {
 	if err := r.resolvePlace(args); err != nil {
 		return err
 	}
-	backlog := r.c.Client.OpenBacklog(r.selection(), r.last)
+	backlog := r.c.Client.Recipient().OpenBacklog(r.selection(), r.last)
 	for {
 		page, err := backlog.Next()
 		if err != nil {
@@ -174,17 +176,17 @@ func (r *readCommand) showHistory(args []string) error {
 	}
 }
 
-// limitAfter applies host.ResumePoint to --after, and warns if that changes the ID.
+// limitAfter applies delivery.ResumePoint to --after, and warns if that changes the ID.
 func (r *readCommand) limitAfter(now id.Event) {
-	if at := record.ID(host.ResumePoint(id.Event(r.after), now)); at != r.after {
+	if at := record.ID(delivery.ResumePoint(id.Event(r.after), now)); at != r.after {
 		fmt.Fprintf(r.c.Err, "moniker: %s\n", r.c.Text("this cluster has no event %s yet, so --after counts as now. The ID may be from another cluster.", r.after))
 		r.after = at
 	}
 }
 
 // selection returns the filter for the messages that the user has requested.
-func (r *readCommand) selection() host.Selection {
-	return host.Selection{
+func (r *readCommand) selection() delivery.Selection {
+	return delivery.Selection{
 		Place: r.place, Mentions: r.mentions,
 		After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until,
 	}
@@ -193,7 +195,7 @@ func (r *readCommand) selection() host.Selection {
 // follow prints the history of a place and then streams its live events. On a node without a majority it starts
 // without a session.
 func (r *readCommand) follow(args []string) error {
-	if err := r.c.Client.Throttle(r.c.ctx, host.CostRead); err != nil {
+	if err := r.c.Client.Throttle(r.c.ctx, ratelimit.Read); err != nil {
 		return err
 	}
 	if err := r.resolvePlace(args); err != nil {
@@ -201,7 +203,7 @@ func (r *readCommand) follow(args []string) error {
 	}
 	return r.c.withSession(true, func(s *session) error {
 		r.c = s.c
-		reader := s.NewReader()
+		reader := s.Events.NewReader()
 		if err := s.maintain(); err != nil {
 			return err
 		}
@@ -209,7 +211,7 @@ func (r *readCommand) follow(args []string) error {
 			return err
 		}
 		if s.HasNick() { // the login has passed through the leader's log
-			r.limitAfter(fsm.Query(r.c.Host.View, r.c.Host.PositionOf).Event)
+			r.limitAfter(fsm.Query(r.c.Host.View, delivery.LastEvent))
 		}
 		follower := reader.Follow(r.selection(), r.last)
 		reader.LookAt(r.place)
@@ -222,7 +224,7 @@ func (r *readCommand) follow(args []string) error {
 }
 
 // showNext prints the next page of history or of live events. If no page is ready, it waits.
-func (r *readCommand) showNext(s *session, follower *host.Follower) error {
+func (r *readCommand) showNext(s *session, follower *delivery.Follower) error {
 	if follower.Live() { // old messages need no session
 		if err := s.maintain(); err != nil {
 			return err
@@ -233,7 +235,7 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	}
 	u, more, err := follower.Next()
 	switch {
-	case err != nil, !r.mentions && s.Access.Live && !s.Access.Reads(r.place):
+	case err != nil, !r.mentions && s.Events.Access.Live && !s.Events.Access.Reads(r.place):
 		return r.accessLostError()
 	case !more:
 		s.awaitWakeUp(r.outage.Next)
@@ -242,7 +244,7 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 		return r.showPage(u.Page, u.Lost, follower.Live())
 	}
 	if r.mentions {
-		u.Events = r.c.Client.FilterMentions(u.Events)
+		u.Events = r.c.Client.Recipient().FilterMentions(u.Events)
 	}
 	var page []byte
 	for _, e := range u.Events {
@@ -253,7 +255,7 @@ func (r *readCommand) showNext(s *session, follower *host.Follower) error {
 	if err := r.write(page); err != nil {
 		return err
 	}
-	s.Again() // yield to other sessions before the next page
+	s.Events.Again() // yield to other sessions before the next page
 	s.awaitWakeUp(r.outage.Next)
 	return nil
 }
@@ -284,7 +286,7 @@ func (n noMajorityText) In(l lang.Lang) string {
 
 // showPage prints a page of history, preceded by notices about missing messages. If the page was read to recover from
 // missed live events, lost is the number of those events.
-func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
+func (r *readCommand) showPage(p delivery.Page, lost int, last bool) error {
 	for _, n := range r.gapNotices(p, lost) {
 		if err := r.printNotice(n); err != nil {
 			return err
@@ -307,7 +309,7 @@ func (r *readCommand) showPage(p host.Page, lost int, last bool) error {
 }
 
 // gapNotices returns the notices about lost events and about messages that may be missing before a page.
-func (r *readCommand) gapNotices(p host.Page, lost int) (all []notice) {
+func (r *readCommand) gapNotices(p delivery.Page, lost int) (all []notice) {
 	skipped := notice{Event: record.Skipped, After: record.ID(p.After)}
 	for _, gap := range p.Missing.Gaps {
 		skipped.Until = record.ID(r.c.Client.HistoryReader().FirstMessageAfterGap(gap).ID)
@@ -381,7 +383,7 @@ func (r *readCommand) appendEvent(page []byte, e record.Event) []byte {
 	if r.mentions {
 		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
 	}
-	r.quoter.Client = r.c.Client
+	r.quoter.To = r.c.Client.Recipient()
 	e = r.quoter.AttachQuote(place, e)
 	switch {
 	case r.mentions && e.Deleted:
@@ -398,7 +400,7 @@ func (r *readCommand) appendEvent(page []byte, e record.Event) []byte {
 }
 
 func (r *readCommand) write(page []byte) (err error) {
-	r.quoter = host.Quoter{}
+	r.quoter = delivery.Quoter{}
 	if len(page) > 0 {
 		_, err = r.c.Out.Write(page)
 	}

@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/pushstate"
 	"moniker/sshfront/chat/record"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/amount"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/lang"
@@ -92,7 +93,7 @@ func (c command) parseRollcallArgs() (a rollcallArgs, exit int, ok bool) {
 }
 
 func (c command) awaitRoll(args rollcallArgs) (chat.Roll, error) {
-	if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil {
+	if err := c.Client.Throttle(c.ctx, ratelimit.Read); err != nil {
 		return chat.Roll{}, err
 	}
 	defer c.warnIfStale() // The node may lose its majority during the wait.

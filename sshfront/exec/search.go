@@ -11,9 +11,10 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/search"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/amount"
 	"moniker/sshfront/text/fsmtime"
 )
@@ -95,9 +96,9 @@ func (s *searchCommand) findHits(q search.Query) (search.Page, error) {
 			return page, nil
 		}
 		if s.c.ctx.Err() != nil { // Throttle notices cancellation only while it waits
-			return page, host.ErrUnsent
+			return page, propose.ErrUnsent
 		}
-		if err := s.c.Client.Throttle(s.c.ctx, host.CostRead); err != nil {
+		if err := s.c.Client.Throttle(s.c.ctx, ratelimit.Read); err != nil {
 			return page, err
 		}
 		before = page.Next
@@ -129,7 +130,7 @@ func (s *searchCommand) printHits(q search.Query, page search.Page) error {
 		}
 		var out []byte
 		for _, m := range found {
-			e := s.c.Client.Quoted(m.Place, record.OfMessage(m.Place, m.Message))
+			e := s.c.Client.Recipient().Quoted(m.Place, record.OfMessage(m.Place, m.Message))
 			if s.json {
 				out = appendJSON(out, e)
 			} else { // insert the place after the timestamp

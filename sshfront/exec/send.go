@@ -13,7 +13,10 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/chat/record"
+	"moniker/sshfront/exec/cmdsession"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/lang"
 	"moniker/sshfront/text/packer"
 	"moniker/sshfront/text/plain"
@@ -40,7 +43,7 @@ const (
 type sendCommand struct {
 	sendArgs
 	session           *session
-	sender            *host.Sender
+	sender            *cmdsession.Sender
 	packer            packer.Packer
 	in                <-chan []byte // piped input; closed at EOF
 	paused            bool          // the input has paused, so buffered lines must be sent
@@ -66,7 +69,7 @@ func (c command) send() int {
 		s.packer.MaxRows = 1
 	}
 	err := c.withSession(false, func(session *session) error {
-		if err := c.Client.Throttle(c.ctx, host.CostRead); err != nil { // charged as a read, so that a command without text uses no message quota
+		if err := c.Client.Throttle(c.ctx, ratelimit.Read); err != nil { // charged as a read, so that a command without text uses no message quota
 			return err
 		}
 		s.session = session
@@ -104,7 +107,7 @@ func (s *sendCommand) logIn() error {
 			return err
 		}
 		select {
-		case <-time.After(host.RetryInterval):
+		case <-time.After(propose.RetryInterval):
 		case <-s.session.c.ctx.Done():
 			return err
 		}
@@ -237,7 +240,7 @@ func (s *sendCommand) readInput() error {
 	s.bytesSinceMessage += len(piece)
 	if s.bytesSinceMessage > maxBytesWithoutMessage {
 		s.bytesSinceMessage = 0
-		return s.session.c.Client.Throttle(s.session.c.ctx, host.CostWrite)
+		return s.session.c.Client.Throttle(s.session.c.ctx, ratelimit.Write)
 	}
 	return err
 }
@@ -301,7 +304,7 @@ func (s *sendCommand) sendMessage(text string) error {
 		posted.Text = text
 		c.Host.View(func(st *fsm.State) { posted.Wall = st.Clock() })
 	}
-	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, posted.Message)))
+	return c.writeJSON(c.Client.Recipient().Quoted(s.place, record.OfMessage(s.place, posted.Message)))
 }
 
 // checkCallWord records what a call word in a message of TEXT does. It also covers a message that an earlier command has

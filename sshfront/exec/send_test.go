@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/chat/record"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -161,10 +162,10 @@ func (s *flakySeat) Do(build func(id.Session, id.Token) fsm.Command, done func(f
 	s.n++
 	switch s.n % 50 {
 	case 0:
-		done(fsm.Answer{}, host.ErrUnsent)
+		done(fsm.Answer{}, propose.ErrUnsent)
 		s.wake()
 	case 1:
-		s.Seat.Do(build, func(fsm.Answer, error) { done(fsm.Answer{}, host.ErrUnknown) })
+		s.Seat.Do(build, func(fsm.Answer, error) { done(fsm.Answer{}, propose.ErrUnknown) })
 		s.wake()
 	default:
 		s.Seat.Do(build, done)

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/exec/cmdsession"
 )
 
 // session is the chat session of an exec command. All of the command's waits (for input, the rate limit or a slow
 // client) must go through the session. Otherwise the waiting command would not notice a kick or a suspended client.
 type session struct {
-	*host.CommandSession
+	*cmdsession.Session
 	c         command // copy of the command; its output streams keep maintaining the session while a write blocks
 	suspended bool
 	changed   <-chan struct{} // closed when the suspended field becomes stale
@@ -22,7 +22,7 @@ type session struct {
 
 // withSession calls f with a new session that is not logged in yet, and ends the session afterwards.
 func (c command) withSession(passive bool, f func(*session) error) error {
-	s := &session{CommandSession: c.Client.NewCommandSession(passive), c: c}
+	s := &session{Session: cmdsession.New(c.Host, c.Client, passive), c: c}
 	defer s.end()
 	s.c.Out, s.c.Err = sessionWriter{s, c.Out}, sessionWriter{s, c.Err}
 	return f(s)

@@ -15,6 +15,7 @@ var order = []string{
 	"transport",
 	"cluster",
 
+	"sshfront/wakeup",
 	"sshfront/text",
 	"sshfront/limit",
 	"sshfront/reconnect",

@@ -8,7 +8,7 @@ import (
 )
 
 func TestFrontEndDocListsEachPackageOnce(t *testing.T) {
-	assertDocListsPackages(t, "sshfront", `(?:(?:text|limit|chat|terminal)/)?\w+`)
+	assertDocListsPackages(t, "sshfront", `(?:(?:text|limit|chat|exec|terminal)/)?\w+`)
 }
 
 func TestProgramDocListsEachPackageOnce(t *testing.T) {

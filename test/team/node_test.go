@@ -20,6 +20,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/terminal/resume"
 	"moniker/test/support/fake"
@@ -99,7 +100,7 @@ func (n *node) Propose(_ context.Context, c fsm.Command) (answer fsm.Answer, _ e
 }
 
 func (n *node) Read(context.Context) error { return nil }
-func (n *node) Feed() host.Feed            { return &n.feed }
+func (n *node) Feed() fanout.Feed          { return &n.feed }
 func (n *node) Open(id.Identity, id.Fingerprint, func()) host.Seat {
 	panic("no session is opened")
 }

@@ -3,7 +3,7 @@ package overssh
 import (
 	"testing"
 
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 )
@@ -14,7 +14,7 @@ func TestFullDiskRefusesNewMessagesButAcknowledgesRetries(t *testing.T) {
 	const first = `{"do":"say","id":"1","room":"#lobby","text":"first"}`
 	b.Send(first)
 	posted := b.WaitForEvent("done")
-	w.DeclinePosts.Store(new(host.ErrDiskFull))
+	w.DeclinePosts.Store(new(propose.ErrDiskFull))
 	b.Send(first)
 	if again := b.WaitForEvent("done"); again.ID != posted.ID {
 		t.Errorf("the repeat got %+v, want %+v", again, posted)

@@ -19,7 +19,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -139,7 +139,7 @@ func TestEchoExampleRetriesAfterFullDisk(t *testing.T) {
 	alice := n2.LogInBot("alice", "")
 	alice.Send(`{"do":"say","to":"echo","text":"one"}`)
 	alice.WaitForEvent("done")
-	w.DeclinePosts.Store(new(host.ErrDiskFull))
+	w.DeclinePosts.Store(new(propose.ErrDiskFull))
 	ln, err := net.Listen("tcp", n1.Addr)
 	n1.Must(err)
 	fronttest.StartServerOnListener(t, ln, w.N1, nil)

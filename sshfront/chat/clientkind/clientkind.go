@@ -27,3 +27,6 @@ func (k Kind) HasPrompt() bool { return k.IsTerminal() || k == Script }
 
 // CanConfirm reports whether the client is asked before it destroys messages or exposes them to more users.
 func (k Kind) CanConfirm() bool { return k.HasPrompt() || k == Bridge }
+
+// UsesBotProtocol reports whether the client speaks moniker-json.
+func (k Kind) UsesBotProtocol() bool { return k == Bot || k == Bridge }

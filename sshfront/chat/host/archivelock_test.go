@@ -28,7 +28,7 @@ func (a *blockingArchive) Select(context.Context, archival.Query) (archival.Page
 func TestArchiveReadsAreSerializedPerUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		archive := &blockingArchive{release: make(chan struct{})}
-		h := New(Config{Archive: archive})
+		h := New(Config{Cluster: feedOnlyCluster{}, Archive: archive})
 		read := func(ctx context.Context, who id.Identity) error {
 			_, err := (&Client{host: h, who: who}).HistoryReader().Archive.Select(ctx, archival.Query{})
 			return err

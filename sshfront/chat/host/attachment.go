@@ -2,42 +2,34 @@ package host
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/ownerlog"
-	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/auditlog"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/record"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/gate"
 	"moniker/sshfront/limit/scheduler"
 	"moniker/sshfront/text/lang"
 )
 
-// CommandBuilder builds a state machine command from a session ID and the fencing token of the session's nickname.
-type CommandBuilder = func(id.Session, id.Token) fsm.Command
-
 // Attachment is a client's session in the cluster. Except for the Seat method, it must be used by only one goroutine.
 type Attachment struct {
-	Access Access // refreshed by RefreshAccess
+	Events *delivery.Subscription
 
-	client     *Client
-	seat       atomic.Pointer[Seat]
-	name       lease.Nick // nickname as shown to the user; zero until a claim is granted
-	onSeat     func()
-	subscriber subscriber
-	hasReader  bool   // a Reader exists, so messages wake the subscriber
-	place      string // place that the session is viewing or following, see Reader.LookAt
-	throttled  bool   // the pending request was already counted as throttled
-	rejected   bool   // the client was already counted as rejected
-	auditor    auditor
-	abandoned  []SessionName // the sessions that the login must end, see Replace
+	client    *Client
+	seat      atomic.Pointer[Seat]
+	name      lease.Nick // nickname as shown to the user; zero until a claim is granted
+	onSeat    func()
+	throttled bool // the pending request was already counted as throttled
+	rejected  bool // the client was already counted as rejected
+	audit     auditlog.Writer
+	abandoned []SessionName // the sessions that the login must end, see Replace
 }
 
 // NewAttachment opens a local seat for an identified client and returns an attachment without a nickname. It proposes
@@ -46,7 +38,8 @@ type Attachment struct {
 // block. The caller must call Close.
 func (c *Client) NewAttachment(kind clientkind.Kind, onSeat, onEvents func()) *Attachment {
 	c.kind = kind
-	a := &Attachment{client: c, onSeat: onSeat, subscriber: subscriber{wake: onEvents}}
+	a := &Attachment{client: c, onSeat: onSeat, audit: auditlog.Writer{Cluster: c.host.Cluster, Logger: c.host.Logger}}
+	a.Events = delivery.NewSubscription(a, c.host.fanout, onEvents, &c.host.counts.skipped)
 	a.openSeat()
 	return a
 }
@@ -80,7 +73,7 @@ func (a *Attachment) openSeat() {
 	switch s, knows := seat.(botOrPipeSeat); {
 	case c.kind == clientkind.Command:
 		seat.ForCommand()
-	case a.usesBotProtocol() && knows:
+	case c.kind.UsesBotProtocol() && knows:
 		s.ForBot()
 	case c.kind == clientkind.Pipe && knows:
 		s.ForPipe()
@@ -88,15 +81,17 @@ func (a *Attachment) openSeat() {
 	a.seat.Store(&seat)
 }
 
-func (a *Attachment) usesBotProtocol() bool {
-	return a.client.kind == clientkind.Bot || a.client.kind == clientkind.Bridge
-}
-
 // Client returns the client that is attached.
 func (a *Attachment) Client() *Client { return a.client }
 
 // Seat returns the current seat. Any goroutine may call it.
 func (a *Attachment) Seat() Seat { return *a.seat.Load() }
+
+// SessionID returns the current session of the seat.
+func (a *Attachment) SessionID() id.Session { return a.Seat().Holds().Session }
+
+// Recipient returns the session's user as a reader of events and history pages.
+func (a *Attachment) Recipient() delivery.Recipient { return a.client.Recipient() }
 
 // Nick returns the session's nickname as shown to its user. It is zero if the session has no nickname.
 func (a *Attachment) Nick() lease.Nick { return a.name }
@@ -171,93 +166,14 @@ func (a *Attachment) DropNick(reason string) {
 // Close ends the session and waits for the cluster's answer, up to the timeout. Without an answer, the session ends
 // when the node's lease expires. Before it returns, Close also waits for a slot from the scheduler.
 func (a *Attachment) Close(how fsm.EndReason, reason string, timeout time.Duration) error {
-	a.StopListening()
-	a.auditor.stop()
+	a.Events.Stop()
+	a.audit.Stop()
 	a.DropNick(reason)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_, err := a.Seat().Leave(ctx, how)
 	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.SharedQueue) // pace the logouts, because one log entry can complete many at once
 	return err
-}
-
-// StopListening stops calls to the onEvents callback until RefreshAccess is called again.
-func (a *Attachment) StopListening() { a.client.host.fanout.unsubscribe(&a.subscriber) }
-
-// RefreshAccess refreshes Access from the newest applied state and updates the session's event subscriptions.
-func (a *Attachment) RefreshAccess() {
-	c, session := a.client, a.Seat().Holds().Session
-	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
-	a.Access.lapsed = !a.Access.Live && a.HasNick() && a.EndReason() == nil
-	a.updateSubscriptions()
-}
-
-// updateSubscriptions subscribes the session to the groups whose events it needs.
-func (a *Attachment) updateSubscriptions() {
-	who := a.client.who
-	groups := append(make([]subscriberGroup, 0, 8), subscriberGroup{}, userGroup(who))
-	terminal := a.client.kind.HasPrompt() || a.client.kind == clientkind.Pipe
-	if a.hasReader {
-		for _, name := range a.Access.Rooms {
-			if terminal || a.place == "" || a.place == name {
-				groups = append(groups, subscriberGroup{groupMessages, name})
-			}
-			switch {
-			case terminal && a.place == name:
-				groups = append(groups, subscriberGroup{groupScreen, name})
-			case a.usesBotProtocol() || a.place == name:
-				groups = append(groups, subscriberGroup{groupRecords, name})
-			}
-		}
-	}
-	if partner, private := chat.Partner(a.place, who); private && terminal {
-		groups = append(groups, subscriberGroup{groupScreen, string(partner)})
-	}
-	if a.usesBotProtocol() {
-		groups = append(groups, subscriberGroup{kind: groupLogins})
-	}
-	a.client.host.fanout.subscribe(&a.subscriber, groups)
-}
-
-// Again schedules another call of the onEvents callback. A session uses it to yield while it still has unread events.
-func (a *Attachment) Again() {
-	a.client.host.Scheduler.Wake(scheduler.Events, scheduler.SharedQueue, a.subscriber.wake)
-}
-
-// Wait checks the rate limit without blocking. If a request is allowed now, Wait counts it and returns the zero time.
-// Otherwise it returns the time at which the request will be allowed.
-func (a *Attachment) Wait(cost Cost, now time.Time) time.Time {
-	h := a.client.host
-	at := h.tryAcquireToken(limiterKey{a.client.who, cost, !a.client.kind.HasPrompt()}, now)
-	if !at.IsZero() && !a.throttled {
-		h.counts.throttled.Add(1)
-	}
-	a.throttled = !at.IsZero()
-	return at
-}
-
-// Propose sends a command to the cluster. If the command is a message and idempotencyKey is not empty, the cluster
-// does not post a retry with the same key a second time. done is called once, on any goroutine, and must not block.
-func (a *Attachment) Propose(idempotencyKey string, build CommandBuilder, done func(fsm.Answer, error)) {
-	message := false
-	a.Seat().Do(func(s id.Session, token id.Token) fsm.Command {
-		c := build(s, token)
-		if post, is := c.(fsm.Post); is {
-			post.IdempotencyKey, message = idempotencyKey, true
-			return post
-		}
-		return c
-	}, func(answer fsm.Answer, err error) {
-		if err == nil && answer.Code == fsm.OK && message {
-			a.client.host.counts.linesPosted.Add(1)
-		}
-		if message && DeclineReason(err) != nil {
-			if earlier, found := a.findAnswerByIdempotencyKey(idempotencyKey); found {
-				answer, err = earlier, nil
-			}
-		}
-		done(answer, err)
-	})
 }
 
 // Actor returns a chat.Actor for the session's user, with no place set.
@@ -283,104 +199,11 @@ func (a *Attachment) SetLang(l lang.Lang) { a.client.SetLang(l) }
 
 // Log logs what the user did, or what happened to their session.
 func (a *Attachment) Log(what string, more ...any) {
-	args := []any{"name", a.name.Display, "key", id.Short(a.client.who), "session", a.Seat().Holds().Session.Short(), "from", a.client.addr}
+	args := []any{"name", a.name.Display, "key", id.Short(a.client.who), "session", a.SessionID().Short(), "from", a.client.addr}
 	if !a.client.kind.HasPrompt() {
 		args = append(args, "way", string(a.client.kind))
 	}
 	a.client.host.Logger.Info(what, append(args, more...)...)
-}
-
-// Cause is why a session has ended, or could not begin.
-type Cause byte
-
-// These are the values of Cause.
-const (
-	Excluded    Cause = iota + 1 // the user is banned or not on the allowlist
-	KeyRemoved                   // the key was removed
-	KeyMoved                     // the key belongs to another user
-	Ended                        // an operator or a move ended the session, or the user has too many sessions
-	NickRefused                  // the nickname claim was refused, see End.Code
-	Unreachable                  // a new connection may succeed, for example because this node gets no answer from the others
-	Erased                       // the user was erased
-)
-
-// End is an error that explains why a session has ended or could not begin.
-type End struct {
-	Cause Cause
-	Text  string // explanation for the user
-	Code  fsm.Code
-
-	// Denied is set if the key is not on the allowlist, or if this node ends a session that still exists in the
-	// state. Bots then get the code "not allowed".
-	Denied bool
-
-	logReason string // reason to write to the log; set by EndReason
-}
-
-func (e *End) Error() string { return e.Text }
-
-// Unwrap returns ErrUnsent if the node is unreachable, and a Refusal otherwise.
-func (e *End) Unwrap() error {
-	if e.Cause == Unreachable {
-		return ErrUnsent
-	}
-	return Refusal(e.Text)
-}
-
-// EndReason returns the reason why the session has ended or must end, according to the state. It returns nil if the
-// session is live. It also returns nil if the node has only lost its lease and will reattach the session.
-func (a *Attachment) EndReason() *End {
-	c, holds := a.client, a.Seat().Holds()
-	var v admissionResult
-	var ending ownerlog.Entry
-	var open, erased bool
-	c.host.View(func(st *fsm.State) {
-		v = c.checkAdmission(st)
-		ending = sessionEnding(st, c.who, holds.Session, a.name.Key)
-		erased = st.Forgotten(c.who, holds.Token)
-		_, open = st.Lease().Session(holds.Session)
-	})
-	switch {
-	case erased:
-		return a.erasedError()
-	case v.usesAuthority && c.certifiedKey != "": // A session outlives its certificate, so the client probably has one from the new authority.
-		text := c.Lang().Text("The certificate of this session is no longer accepted. Connect again with a new one.")
-		return &End{Cause: Unreachable, Text: text, logReason: v.rejectionReason()}
-	case v.certifiedRevoked:
-		return &End{Cause: KeyRemoved, Text: c.accessRevokedText(v), logReason: v.rejectionReason()}
-	case v.removed:
-		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), logReason: v.rejectionReason()}
-	case v.who != c.who:
-		cause := KeyMoved
-		if c.who != c.key.Own() { // the key was disowned, and a terminal must not take the old account's drafts along
-			cause = KeyRemoved
-		}
-		return &End{Cause: cause, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), logReason: "the key belongs to another user"}
-	case !v.canStayConnected():
-		return &End{Cause: Excluded, Text: c.accessRevokedText(v), Denied: open || v.unlisted, logReason: v.rejectionReason()}
-	case ending.By == record.ByMove:
-		text := c.Lang().Text("This session has ended, because its client has moved to another node.")
-		return &End{Cause: Ended, Text: text, logReason: "the client has moved"}
-	}
-	reason, ended := map[turn.Cause]string{turn.Evicted: "too many sessions", turn.ByOperator: "ended by an operator", turn.WasBanned: "banned"}[ending.Cause]
-	if !ended {
-		return nil
-	}
-	return &End{Cause: Ended, Text: a.Texts().SessionEnded(ending.Cause), logReason: reason}
-}
-
-// ErasedSince returns an End if the user was erased after the last event that the client has seen, and nil otherwise.
-// The check prevents an automatic reconnect from recreating an erased user.
-func (a *Attachment) ErasedSince(seen id.Event) *End {
-	erased := fsm.Query(a.client.host.View, func(st *fsm.State) bool { return st.ForgottenSince(a.client.who, seen) })
-	if erased {
-		return a.erasedError()
-	}
-	return nil
-}
-
-func (a *Attachment) erasedError() *End {
-	return &End{Cause: Erased, Text: a.Texts().SessionEnded(turn.Erased), logReason: "erased"}
 }
 
 // TurnAway records in the statistics and the log that an admission rule rejected the client. Only the first call has
@@ -390,18 +213,4 @@ func (a *Attachment) TurnAway() {
 		a.rejected = true
 		a.client.TurnedAway()
 	}
-}
-
-// sessionEnding returns the record of why a user's session ended, or zero if the state has no such record. It searches
-// the log of the session's last known nickname. It also searches the logs of the user's other nicknames, because an
-// operator may have renamed the user.
-func sessionEnding(st *fsm.State, who id.Identity, session id.Session, name string) ownerlog.Entry {
-	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
-		for _, e := range slices.Backward(st.OwnerLog().OfNick(key)) {
-			if e.Kind == turn.Detached && e.Session == session {
-				return e
-			}
-		}
-	}
-	return ownerlog.Entry{}
 }

@@ -5,10 +5,14 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/admission"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
+	"moniker/sshfront/wakeup"
 )
 
 const catchUpPoll = 50 * time.Millisecond
@@ -20,13 +24,13 @@ const catchUpPoll = 50 * time.Millisecond
 func (c *Client) AwaitCatchUp(ctx, server context.Context) error {
 	judgedByOldState := c.certificateFault != nil && c.isStateTooOld()
 	for began := time.Now(); c.isStateTooOld(); {
-		if time.Since(began) >= c.host.Limits.Commit || server.Err() != nil || !sleepOrWake(ctx, catchUpPoll, nil) {
+		if time.Since(began) >= c.host.Limits.Commit || server.Err() != nil || !wakeup.Sleep(ctx, catchUpPoll) {
 			return c.notCaughtUpError()
 		}
 	}
 	switch {
 	case c.host.Health().Removed: // it may have learned that while it was starting, and then never catches up
-		return c.nodeRemovedError()
+		return c.NodeRemovedError()
 	case c.host.LoginsSuspended():
 		c.LogTurnedAway()
 		return &End{Cause: Unreachable, Text: texts.LoginsSuspended.In(c.Lang())}
@@ -50,7 +54,7 @@ func (c *Client) isStateTooOld() bool {
 	return state == Starting || (state != Serving && !c.isAdmitted())
 }
 
-func (c *Client) isAdmitted() bool { return c.loginDeniedText(c.currentAdmission()) == "" }
+func (c *Client) isAdmitted() bool { return c.currentAdmission().LoginRefusal(c.refusalTexts()) == "" }
 
 // notCaughtUpError explains why the node cannot serve the client. Only admitted users whom the state knows learn of the
 // other nodes, because the server may have been closed since an old state that admits any key.
@@ -77,12 +81,12 @@ func (c *Client) Motd() (m setting.Motd) {
 	if health := c.host.Health(); health.State == Starting || health.Removed {
 		return m
 	}
-	var admission admissionResult
+	var v admission.Verdict
 	c.host.View(func(st *fsm.State) {
-		admission = c.checkAdmission(st)
+		v = c.checkAdmission(st)
 		m = st.Settings().Motd()
 	})
-	if c.loginDeniedText(admission) != "" {
+	if v.LoginRefusal(c.refusalTexts()) != "" {
 		return setting.Motd{}
 	}
 	return m
@@ -96,7 +100,8 @@ func (c *Client) isKnown(st *fsm.State) bool {
 	return isUser || listed || st.IsOperator(who)
 }
 
-func (c *Client) nodeRemovedError() *End {
+// NodeRemovedError tells the client that its node was removed from the cluster.
+func (c *Client) NodeRemovedError() *End {
 	return &End{Cause: Unreachable, Text: c.Lang().Text("%s was removed from the cluster. Connect to another node.", c.host.NodeName)}
 }
 
@@ -107,4 +112,20 @@ func (c *Client) wasBehindError() *End {
 // ReconnectText asks a client to connect again, because the named node identified it by an old state.
 func ReconnectText(node string) *lang.Phrase {
 	return lang.New("%s was still catching up when you connected. Connect again.", node)
+}
+
+// leaderTimeout is how long CatchUpTo waits. It is short, because the caller can continue without the leader.
+const leaderTimeout = 500 * time.Millisecond
+
+// CatchUpTo waits until the node has applied an event or the leader's whole log. It then returns the newest event of
+// the node. It reports false if the node cannot ask the leader, or stays behind it.
+func (h *Host) CatchUpTo(ctx context.Context, e id.Event) (now id.Event, ok bool) {
+	now = fsm.Query(h.View, delivery.LastEvent)
+	if !e.After(now) {
+		return now, true
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	ok = h.Health().State == Serving && h.Cluster.Read(ctx) == nil
+	return fsm.Query(h.View, delivery.LastEvent), ok
 }

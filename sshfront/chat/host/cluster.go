@@ -7,19 +7,11 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/turn"
-	"moniker/sshfront/text/lang"
+	"moniker/sshfront/chat/fanout"
 )
 
-// Every error from a Seat or from Propose matches one of these errors with errors.Is.
-var (
-	// ErrUnsent means that the command was not applied and never will be.
-	ErrUnsent error = lang.New("it was not sent")
-	// ErrUnknown means that the command may or may not have been applied.
-	ErrUnknown error = lang.New("it is not known whether it was done")
-)
-
-// Cluster is the node that sessions run on. Its methods are safe for concurrent use.
+// Cluster is the node that sessions run on. Its methods are safe for concurrent use. Package propose has the errors
+// of Propose and of a Seat.
 type Cluster interface {
 	// Open returns a seat without a nickname for an identity that logged in with the given key. The wake callback is
 	// called when the result of Seat.Holds or Config.Health changes, and when the user's read position advances at
@@ -33,7 +25,7 @@ type Cluster interface {
 	// View runs f on the newest applied state, under a read lock. f must copy any data that it retains.
 	View(f func(*fsm.State))
 	// Feed returns the events that this node has applied.
-	Feed() Feed
+	Feed() fanout.Feed
 }
 
 // HealthState says how well a node can serve its users.
@@ -57,21 +49,6 @@ type Health struct {
 	Leader  string        // the name of the leader, or ""
 
 	DiskStalled bool // the node does not serve because it waits for its disk
-}
-
-// Feed provides the applied events in order, from a bounded ring buffer.
-type Feed interface {
-	// Head returns the cursor after the newest event. When called inside View, the cursor is consistent with the
-	// viewed state.
-	Head() uint64
-	// Next returns up to limit events after a cursor, and the cursor that follows them. The caller must not modify
-	// the events. skipped is the number of preceding events that the ring has already dropped.
-	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
-	// Since returns the cursor that follows event e. It reports false if the ring buffer may have dropped events that
-	// came after e.
-	Since(e id.Event) (cursor uint64, complete bool)
-	// Watch calls wake when new events are available. One call may cover several events. wake must not block.
-	Watch(wake func()) (stop func())
 }
 
 // Seat is a node's local handle for a session. It holds a nickname or can claim one.

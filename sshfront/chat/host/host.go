@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/time/rate"
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/admission"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/push"
+	"moniker/sshfront/limit/loglimit"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/limit/scheduler"
 )
 
@@ -105,15 +108,14 @@ func (c Config) withDefaults() Config {
 
 // Host holds the state that all clients of a node share. Its methods are safe for concurrent use.
 type Host struct {
-	Config    // with defaults applied
-	Scheduler *scheduler.Scheduler
+	Config      // with defaults applied
+	Scheduler   *scheduler.Scheduler
+	RateLimiter *ratelimit.Limiter
 
 	counts       counters
-	limiters     rateLimiters
-	wrongCodes   *rate.Limiter // node-wide limit on invalid /key add codes
-	networks     networkBanMatcher
-	logLimiter   logLimiter
-	fanout       fanout
+	admission    admission.Checker
+	logLimiter   loglimit.Limiter
+	fanout       *fanout.Fanout
 	archiveLocks userLocks
 	pusher       *push.Pusher // nil without PushURL
 	lacksPushURL atomic.Bool  // the node has no PushURL, although phones are subscribed
@@ -121,12 +123,9 @@ type Host struct {
 
 // New returns a new Host. The Config must be valid.
 func New(c Config) *Host {
-	h := &Host{Config: c.withDefaults(), wrongCodes: rate.NewLimiter(rate.Every(wrongCodeInterval), wrongCodeBurst)}
-	h.Scheduler = scheduler.New()
-	h.fanout.cluster = c.Cluster
-	h.fanout.scheduler = h.Scheduler
-	h.fanout.groups = map[subscriberGroup]*subscriberSet{}
-	h.fanout.routes.view = h.View
+	h := &Host{Config: c.withDefaults(), Scheduler: scheduler.New()}
+	h.RateLimiter = ratelimit.New(h.View)
+	h.fanout = fanout.New(h.View, c.Cluster.Feed(), h.Scheduler)
 	h.pusher = newPusher(h.Config)
 	h.PushReports.Offer(h.PushReport)
 	return h
@@ -168,9 +167,8 @@ func (h *Host) Counts() Counts {
 	}
 }
 
-// LogSeldom writes a rate-limited log line about an event that any client can trigger at will. Each message is
-// limited per address and overall, and the line includes the number of suppressed lines. The address is taken from
-// the "from" key in args. The address is logged before any client-controlled text.
+// LogSeldom writes a rate-limited log line about an event that any client can trigger at will. See
+// loglimit.Limiter.Log.
 func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
-	h.logLimiter.log(h.Logger, level, message, reason, args)
+	h.logLimiter.Log(h.Logger, level, message, reason, args)
 }

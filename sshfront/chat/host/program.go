@@ -1,31 +1,14 @@
 package host
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/text/lang"
 )
 
 // Exec commands and bots have no human who could decide how to handle a failure. They therefore block on login, and
-// retry proposals that the cluster did not answer.
-
-const (
-	// RetryInterval is how long an exec command or bot waits before it retries a proposal.
-	RetryInterval = 200 * time.Millisecond
-	// answerTimeout is the total time that Do waits for an answer, including leader changes.
-	answerTimeout = time.Minute
-)
-
-// Refusal is an error that explains why the cluster refused the request of an exec command.
-type Refusal string
-
-func (r Refusal) Error() string { return string(r) }
+// end when their session does.
 
 // Login claims a nickname for an exec command or bot, which starts its session, and returns the cluster's answer. Any
 // error is an *End.
@@ -44,7 +27,7 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 	if answer.Code != fsm.OK {
 		return answer, a.claimRefusedError(n, answer)
 	}
-	a.RefreshAccess()
+	a.Events.RefreshAccess()
 	return answer, nil
 }
 
@@ -60,10 +43,10 @@ func (a *Attachment) Check() error {
 	if holds.Attached && holds.Nick.Key != a.name.Key {
 		a.SetNick(holds.Nick)
 	}
-	if !a.Access.Live || !holds.Attached || a.Access.cursor != h.Cluster.Feed().Head() {
-		a.RefreshAccess()
+	if !holds.Attached || !a.Events.IsAccessCurrent() {
+		a.Events.RefreshAccess()
 	}
-	if a.Access.Live && holds.Refused == nil && h.Health().State != Lost {
+	if a.Events.Access.Live && holds.Refused == nil && h.Health().State != Lost {
 		return nil
 	}
 	switch end := a.EndReason(); {
@@ -80,56 +63,6 @@ func (a *Attachment) Check() error {
 		return &End{Cause: Ended, Text: a.client.Lang().Text("The session has ended. Connect again.")}
 	}
 	return a.claimRefusedError(a.name, *holds.Refused)
-}
-
-// ShouldRetry reports whether a proposal should be retried, because it is not known to have been applied or because
-// the node has lost the session. The caller must call Check before it retries.
-func ShouldRetry(answer fsm.Answer, err error) bool {
-	return err != nil || answer.Code == fsm.NoSession || answer.Code == fsm.Stale || answer.Code == fsm.Fenced
-}
-
-// Do proposes a change and waits for the answer. The command must be idempotent, because Do retries it. The retries
-// stop when the state machine accepts or refuses the command, or when the node declines it. wake must be the signal
-// that the attachment raises. Any error is an *End, ErrDiskFull or ErrBusy, or wraps ErrUnsent or ErrUnknown.
-func (a *Attachment) Do(ctx context.Context, wake Signal, idempotencyKey string, change chat.Change) (fsm.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	for unsure := ErrUnsent; ; {
-		answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Apply(idempotencyKey, change, done) })
-		if !ShouldRetry(answer, err) {
-			return answer, nil
-		}
-		if ctx.Err() != nil && errors.Is(err, ErrUnknown) {
-			return fsm.Answer{}, ErrUnknown
-		}
-		if err != nil && !errors.Is(err, ErrUnsent) {
-			unsure = ErrUnknown
-		}
-		switch err := cmp.Or(DeclineReason(err), a.Check()); {
-		case err != nil && unsure == ErrUnknown:
-			return fsm.Answer{}, lang.New("%s The last request was sent, and %s", a.client.Lang().Error(err), ErrUnknown)
-		case err != nil:
-			return fsm.Answer{}, err
-		case !sleepOrWake(ctx, RetryInterval, wake):
-			return fsm.Answer{}, lang.New("%s cannot reach the others: %s", a.client.host.NodeName, unsure)
-		}
-	}
-}
-
-// awaitAnswer calls propose and waits for its done callback. It returns ErrUnknown if ctx ends first.
-func awaitAnswer(ctx context.Context, propose func(done func(fsm.Answer, error))) (fsm.Answer, error) {
-	type result struct {
-		answer fsm.Answer
-		err    error
-	}
-	answered := make(chan result, 1)
-	propose(func(answer fsm.Answer, err error) { answered <- result{answer, err} })
-	select {
-	case r := <-answered:
-		return r.answer, r.err
-	case <-ctx.Done():
-		return fsm.Answer{}, ErrUnknown
-	}
 }
 
 // MarkIdle marks the session as idle, so that a long-running command or bot does not prevent its user from being

@@ -12,6 +12,7 @@ import (
 	"moniker/sshfront/chat/pushtopic"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
+	"moniker/sshfront/wakeup"
 )
 
 // The search for push addresses may read all profiles. A pause after each search keeps it to a small share of a core.
@@ -98,14 +99,14 @@ func (h *Host) RunPushes(ctx context.Context) {
 
 // watchPushAddresses keeps lacksPushURL current until ctx ends.
 func (h *Host) watchPushAddresses(ctx context.Context) {
-	changed := NewSignal()
+	changed := wakeup.NewSignal()
 	stop := h.Cluster.Feed().Watch(changed.Raise)
 	defer stop()
 	for {
 		began := time.Now()
 		h.lacksPushURL.Store(h.hasPushAddresses())
 		pause := max(minAddressPause, addressPauseFactor*time.Since(began))
-		sleepOrWake(ctx, min(pause, maxAddressPause), nil)
+		wakeup.Sleep(ctx, min(pause, maxAddressPause))
 		select {
 		case <-changed:
 		case <-ctx.Done():

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/wakeup"
 )
 
 // A wait computes the whole roll again and again, because a deletion can take an answer back. The pause grows with the
@@ -30,7 +31,7 @@ const pushPoll = 500 * time.Millisecond
 func AwaitRoll(ctx context.Context, a chat.Actor, call id.Event, timeout time.Duration) (chat.Roll, error) {
 	start := time.Now()
 	for fsm.Query(a.View, (*fsm.State).Applied) < call.Index && time.Since(start) < maxCallLag {
-		if !sleepOrWake(ctx, catchUpPoll, nil) {
+		if !wakeup.Sleep(ctx, catchUpPoll) {
 			return chat.Roll{}, context.Cause(ctx)
 		}
 	}
@@ -43,7 +44,7 @@ func AwaitRoll(ctx context.Context, a chat.Actor, call id.Event, timeout time.Du
 		}
 		pause := max(minRollPause, rollPauseFactor*time.Since(began))
 		pause += rand.N(pause / 2) // so that waits which began together do not all compute at once
-		if !sleepOrWake(ctx, min(pause, maxRollPause, left), nil) {
+		if !wakeup.Sleep(ctx, min(pause, maxRollPause, left)) {
 			return chat.Roll{}, context.Cause(ctx)
 		}
 	}
@@ -54,7 +55,7 @@ func AwaitRoll(ctx context.Context, a chat.Actor, call id.Event, timeout time.Du
 func WatchPushes(ctx context.Context, a chat.Actor, told pushstate.State, timeout time.Duration, warn func(pushstate.State)) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for told != pushstate.Failing && sleepOrWake(ctx, pushPoll, nil) {
+	for told != pushstate.Failing && wakeup.Sleep(ctx, pushPoll) {
 		if now := a.PushState(); now.IsTrouble() && now != told {
 			told = now
 			warn(now)

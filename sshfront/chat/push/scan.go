@@ -21,7 +21,7 @@ const (
 	membersPerLock = 100
 )
 
-// Feed provides the applied events. See host.Feed.
+// Feed provides the applied events. See fanout.Feed.
 type Feed interface {
 	Head() uint64
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)

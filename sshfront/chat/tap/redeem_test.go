@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/testkey"
 )
@@ -155,7 +156,7 @@ func (c *failingCluster) Read(ctx context.Context) error {
 
 func (c *failingCluster) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
 	if c.proposals.Add(-1) >= 0 {
-		return fsm.Answer{}, host.ErrUnknown
+		return fsm.Answer{}, propose.ErrUnknown
 	}
 	return c.Cluster.Propose(ctx, command)
 }

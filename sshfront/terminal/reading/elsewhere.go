@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/mention"
 	"moniker/sshfront/terminal/screen"
 )
@@ -90,7 +91,7 @@ func (t *Tracker) KeepRoomForNextLogin() {
 	own := t.LocalPosition(t.room)
 	overtakes := func(m screen.Mark) bool { return m.At.After(own) && room.Valid(m.Place) }
 	if slices.ContainsFunc(t.positions, overtakes) {
-		now := fsm.Query(t.config.Host.View, func(st *fsm.State) id.Event { return t.config.Host.PositionOf(st).Event })
+		now := fsm.Query(t.config.Host.View, func(st *fsm.State) id.Event { return delivery.LastEvent(st) })
 		t.ReadElsewhere(t.room, now)
 	}
 }

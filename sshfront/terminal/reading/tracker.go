@@ -182,7 +182,7 @@ func (t *Tracker) ChangeShown(place string, at id.Event) {
 func (t *Tracker) ReadChanges() {
 	for _, m := range t.changes {
 		switch {
-		case !t.config.User.Access.Reads(m.Place):
+		case !t.config.User.Events.Access.Reads(m.Place):
 		case m.Place == t.place:
 			t.Printed(m.At, Requested)
 		default:
@@ -204,7 +204,7 @@ func (t *Tracker) Refresh() {
 
 // prune stops tracking messages that the user has read on another terminal or can no longer access.
 func (t *Tracker) prune() {
-	access := &t.config.User.Access
+	access := &t.config.User.Events.Access
 	t.config.Host.View(func(st *fsm.State) {
 		done := func(place string, last id.Event) bool {
 			return (access.Live && !access.Reads(place)) || !last.After(t.positionInState(st, place))

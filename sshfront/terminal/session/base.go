@@ -14,6 +14,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/queue"
@@ -264,9 +265,9 @@ func (b *base) echoCommand(text string) {
 // host.Seat.
 func (b *base) reportRequestError(what string, err error) {
 	switch {
-	case errors.Is(err, host.ErrUnsent):
+	case errors.Is(err, propose.ErrUnsent):
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not asked for; nothing was changed.", what))
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, host.ErrUnknown):
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, propose.ErrUnknown):
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was asked for, and nobody has answered yet.", what))
 	default:
 		b.screen.ShowRefusal(b.screen.Text("Not done: %s was not answered.", what))

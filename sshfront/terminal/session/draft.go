@@ -35,7 +35,7 @@ func (d *draftManager) joinEvent(place string) id.Event {
 	if place == room.Lobby {
 		return id.Event{}
 	}
-	return d.user.Access.Joined(place)
+	return d.user.Events.Access.Joined(place)
 }
 
 // leavePlace stores the unsent lines of the place that the user is leaving as its draft.
@@ -50,7 +50,7 @@ func (d *draftManager) leavePlace() {
 
 // moveInaccessibleToHistory moves the drafts of the places that the user cannot enter into the prompt history.
 func (d *draftManager) moveInaccessibleToHistory() {
-	if a := &d.user.Access; a.Live && d.lifecycle.phase == attached {
+	if a := &d.user.Events.Access; a.Live && d.lifecycle.phase == attached {
 		d.moveToHistory(d.queue.TakeStashed(func(place string, joined id.Event) bool {
 			return !a.Reads(place) || d.joinEvent(place) != joined || d.partnerHasNoNick(place)
 		})...)

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/limit/scheduler/schedulertest"
 	"moniker/test/support/fakecluster"
@@ -27,7 +28,7 @@ func TestEventWakesOnlyAffectedSessions(t *testing.T) {
 		client.Identify()
 		zoe := client.NewAttachment(clientkind.Terminal, func() {}, func() { woken.Store(true) })
 		defer zoe.Close(fsm.LinkLost, "", time.Second)
-		zoe.NewReader().LookAt(room.Lobby)
+		zoe.Events.NewReader().LookAt(room.Lobby)
 		if _, err := zoe.Login(t.Context(), nameOf("zoe")); err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +81,7 @@ func (e *testEnv) loginOnLeader(name string, number int) id.Session {
 }
 
 // loginBot logs in a bot, and returns its reader.
-func (e *testEnv) loginBot(t *testing.T) (*host.Attachment, *host.Reader) {
+func (e *testEnv) loginBot(t *testing.T) (*host.Attachment, *delivery.Reader) {
 	client := e.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
 	client.Identify()
 	bot := client.NewAttachment(clientkind.Bot, func() {}, func() {})
@@ -88,13 +89,13 @@ func (e *testEnv) loginBot(t *testing.T) (*host.Attachment, *host.Reader) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader := bot.NewReader()
+	reader := bot.Events.NewReader()
 	reader.Resume(answer.Event)
 	return bot, reader
 }
 
 // readAll returns a reader's pending events and the number of events that it has lost.
-func readAll(reader *host.Reader) (events []turn.Event, lost int) {
+func readAll(reader *delivery.Reader) (events []turn.Event, lost int) {
 	synctest.Wait()
 	for b, more := reader.Next(reader.Head()); more; b, more = reader.Next(reader.Head()) {
 		for _, e := range b.Events {
@@ -147,7 +148,7 @@ func TestIdleSessionLosesNoEventsWhenJoiningRoom(t *testing.T) {
 		bot.Propose("", fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}.By, func(fsm.Answer, error) {})
 		r.postAsBob("welcome")
 		synctest.Wait()
-		bot.RefreshAccess()
+		bot.Events.RefreshAccess()
 		if events, lost := readAll(reader); lost > 0 || len(events) != 2 {
 			t.Errorf("%d events are lost, and the bot got %v", lost, events)
 		}
@@ -191,7 +192,7 @@ func TestSessionWaitsForSchedulerAtLoginAtWakeupAndAtLogout(t *testing.T) {
 		}{
 			{"the login", func() { _, _ = zoe.Login(t.Context(), nameOf("zoe")) }, &returned},
 			{"a changed seat", func() { zoe.Seat().(*fakecluster.Seat).Wake() }, &seat},
-			{"more events", zoe.Again, &events},
+			{"more events", zoe.Events.Again, &events},
 			{"the logout", func() { _ = zoe.Close(fsm.SaidBye, "", time.Second) }, &returned},
 		} {
 			synctest.Wait()

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/wakeup"
 )
 
 // wakeReasons is a bit set of the reasons for waking a session. A wake-up with no bit set means that there may be
@@ -22,7 +22,7 @@ const (
 
 // inbox delivers wake-ups and callbacks from other goroutines to the session loop. None of its methods blocks.
 type inbox struct {
-	wake     host.Signal   // raised while the session has work to do
+	wake     wakeup.Signal // raised while the session has work to do
 	reasons  atomic.Uint32 // reasons accumulated since the last call to takeReasons
 	onNotify func()        // called after each call to the notify method
 

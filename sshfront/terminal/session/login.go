@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/timeline"
 	"moniker/sshfront/text/lang"
@@ -122,7 +122,7 @@ func (l *loginFlow) reclaimNick() { l.claimLoginNick(l.absence.name) }
 // held is the nickname that the session had before, or zero.
 func (l *loginFlow) claimLoginNick(held lease.Nick) {
 	switch name, err := l.client.LoginNick(l.kind, held.Display); {
-	case errors.Is(err, host.ErrUnsent):
+	case errors.Is(err, propose.ErrUnsent):
 		l.screen.ShowRefusal(err.Error())
 		l.lifecycle.finish(endClusterUnreachable)
 	case err != nil:
@@ -204,13 +204,13 @@ func (l *loginFlow) handleClaimResult(n lease.Nick, a fsm.Answer, err error) {
 // handleClaimError handles a nickname claim that the cluster did not answer.
 func (l *loginFlow) handleClaimError(n lease.Nick, err error) {
 	switch p := l.lifecycle.lastActivePhase(); {
-	case p == attached && l.kind == clientkind.Resumable && !errors.Is(err, host.ErrUnsent):
+	case p == attached && l.kind == clientkind.Resumable && !errors.Is(err, propose.ErrUnsent):
 		l.queue.Requeue() // The client keeps the line, so that the next node ends this session, which may still claim.
 		l.lifecycle.finish(endOutcomeUnknown)
 	case p == attached:
 		l.reportRequestError(n.Display, err)
 	case p != reattaching:
-		l.lifecycle.finish(l.reportLoginUnanswered(!errors.Is(err, host.ErrUnsent)))
+		l.lifecycle.finish(l.reportLoginUnanswered(!errors.Is(err, propose.ErrUnsent)))
 	case l.absence.resumed: // The client will fail over to another node.
 		l.lifecycle.finish(endOutcomeUnknown)
 	default:

@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/timeline"
 	"moniker/sshfront/text/nick"
@@ -40,7 +40,7 @@ func lookupPreviousLogin(st *fsm.State, who id.Identity, key string) timeline.Pr
 // sessionRecentlyEndedByNodeLoss reports whether the owner's last session with the nickname ended because its node
 // was lost, no longer than a grace period ago.
 func sessionRecentlyEndedByNodeLoss(st *fsm.State, owner id.Identity, key string) bool {
-	e := host.LastPresenceChange(st, key)
+	e := fanout.LastPresenceChange(st, key)
 	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) && isNodeLoss(e)
 }
 

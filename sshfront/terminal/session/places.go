@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/reading"
 	"moniker/sshfront/terminal/timeline"
@@ -150,7 +150,7 @@ func (n navigator) enterRequestedPlace(command slash.Line, place, partner string
 		n.queue.Prompt.Select(id.Event{})
 	}
 	if !n.enterPlace(place, partner, reading.Requested) {
-		if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Access.Live {
+		if text := n.timeline.ExplainLostAccess(place); text != "" && n.user.Events.Access.Live {
 			n.screen.ShowRefusal(text)
 		}
 		n.queue.SwitchFailed()
@@ -185,7 +185,7 @@ func (n navigator) handleFailedCommand(command slash.Line) {
 
 // leaveInaccessiblePlace switches to another room after the user has lost access to the current place.
 func (n navigator) leaveInaccessiblePlace() {
-	place, access := n.timeline.Place, &n.user.Access
+	place, access := n.timeline.Place, &n.user.Events.Access
 	n.timeline.CatchUp() // A pending event may explain the loss of access.
 	if !access.Live || access.Reads(place) {
 		return
@@ -213,8 +213,8 @@ func (n navigator) joinLobby() {
 	}
 	n.queue.StartRequest(slash.Line{}, false)
 	n.user.Propose("", chat.JoinCommand(room.Lobby).By, func(a fsm.Answer, err error) {
-		if host.ShouldRetry(a, err) { // A later iteration of the loop retries.
-			time.AfterFunc(host.RetryInterval, func() { n.inbox.post(n.finishRequest) })
+		if propose.ShouldRetry(a, err) { // A later iteration of the loop retries.
+			time.AfterFunc(propose.RetryInterval, func() { n.inbox.post(n.finishRequest) })
 			return
 		}
 		n.inbox.post(func() {

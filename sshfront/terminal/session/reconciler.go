@@ -48,7 +48,7 @@ func (r reconciler) reconcileSeat() {
 // reconcileAccess ends the session or switches to another place if the last access refresh showed that the user has
 // lost access.
 func (r reconciler) reconcileAccess() {
-	switch access := &r.user.Access; {
+	switch access := &r.user.Events.Access; {
 	case r.lifecycle.phase != attached || r.queue.Busy():
 	case !access.Live:
 		r.endIfRemoved()
@@ -63,14 +63,14 @@ func (r reconciler) verifyCurrentPlace() bool {
 	place := r.timeline.Place
 	r.timeline.RefreshAccess()
 	r.reconcileAccess()
-	return r.lifecycle.phase == attached && r.timeline.Place == place && r.user.Access.Live && r.user.Access.Reads(place)
+	return r.lifecycle.phase == attached && r.timeline.Place == place && r.user.Events.Access.Live && r.user.Events.Access.Reads(place)
 }
 
 // refreshAndEndIfRemoved refreshes the user's access, and ends the session if the cluster has removed the session for
 // a known reason. It reports whether the session had been removed for such a reason.
 func (r reconciler) refreshAndEndIfRemoved() bool {
 	r.timeline.RefreshAccess()
-	return !r.user.Access.Live && r.user.HasNick() && r.endIfRemoved()
+	return !r.user.Events.Access.Live && r.user.HasNick() && r.endIfRemoved()
 }
 
 // endIfRemoved handles a session that is missing from the state. If the state records a reason, it ends the session

@@ -9,7 +9,8 @@ import (
 	"moniker/fsm/users"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
+	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/lang"
 )
@@ -78,16 +79,16 @@ func (r *lineRunner) throttleLine(l slash.Line) bool {
 	return true
 }
 
-func rateLimitCost(l slash.Line) host.Cost {
+func rateLimitCost(l slash.Line) ratelimit.Cost {
 	if l.Reads() {
-		return host.CostRead
+		return ratelimit.Read
 	}
-	return host.CostWrite
+	return ratelimit.Write
 }
 
 // rateLimitText describes the rate limit that applies to l.
 func (r *lineRunner) rateLimitText(l slash.Line) string {
-	limit, _ := r.host.Rate(rateLimitCost(l))
+	limit, _ := r.host.RateLimiter.Rate(rateLimitCost(l))
 	if limit == 1 {
 		return r.screen.Text("one line a second is sent, in order")
 	}
@@ -276,13 +277,13 @@ func (r *lineRunner) propose(p proposal) {
 func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 	r.finishRequest()
 	step, ok := chat.Advance(p.Change, a, r.texts())
-	switch reason := host.DeclineReason(err); {
+	switch reason := propose.DeclineReason(err); {
 	case reason != nil && p.message:
 		r.returnRefusedLineToPrompt(p.line, r.screen.Text("%s", reason), false)
 	case reason != nil:
 		r.screen.ShowRefusal(p.ExplainRefusal(r.screen.Text("%s", reason)))
 		r.places.handleFailedCommand(p.line)
-	case errors.Is(err, host.ErrUnsent):
+	case errors.Is(err, propose.ErrUnsent):
 		if p.SkippedStepsText != "" {
 			r.screen.ShowRefusal(p.SkippedStepsText)
 		}

@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/terminal/screen"
 	"moniker/sshfront/terminal/timeline"
 	"moniker/sshfront/text/plain"
+	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -82,7 +83,7 @@ func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	}
 	b.ctx = ch.Context
 	b.hostKeys = ch.HostKeys
-	b.inbox.wake, b.inbox.onNotify = host.NewSignal(), s.standby.startIfNoLoopIsRunning
+	b.inbox.wake, b.inbox.onNotify = wakeup.NewSignal(), s.standby.startIfNoLoopIsRunning
 	s.standby = standbyLoop{inbox: &b.inbox, wait: s.waitForWork, step: s.step, done: make(chan bool)}
 
 	client.Identify()
@@ -209,7 +210,7 @@ func (s *Session) updateAndRedraw() {
 	b := &s.base
 	s.runner.runQueuedLines()
 	if b.timeline.ShowPendingEvents() {
-		b.user.Again() // Schedule another wake-up for the remaining events, because no new event may arrive.
+		b.user.Events.Again() // Schedule another wake-up for the remaining events, because no new event may arrive.
 	}
 	changes := b.timeline.TakeChanges()
 	if changes.Presence {

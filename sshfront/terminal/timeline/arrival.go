@@ -10,7 +10,7 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/reading"
@@ -59,7 +59,7 @@ type arrivalInfo struct {
 	singleNode      bool        // the cluster has only one node
 	registrationTTL id.Duration // how long the nickname's registration lasts; zero if it is not registered
 	backlog         backlog
-	at              host.Position // the feed position at which the other fields were read
+	at              delivery.Position // the feed position at which the other fields were read
 }
 
 // otherTerminal is another session that uses the same nickname.
@@ -75,7 +75,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 	mine := t.user.Seat().Holds().Session
 	l := t.screen.Prefs.Lang
 	t.host.View(func(st *fsm.State) {
-		a.at = t.host.PositionOf(st)
+		a.at = t.reader.PositionOf(st)
 		a.singleNode = len(slices.DeleteFunc(st.Members().Members(), func(m member.Member) bool { return m.Role == member.Removed })) == 1
 		if st.Lease().Row(t.user.Nick().Key).Registered {
 			a.registrationTTL = st.Settings().Span(setting.RegistrationTTL)
@@ -279,7 +279,7 @@ func (t *Timeline) Resume(absence time.Duration, fromLostNode bool) {
 func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeave func()) bool {
 	a := t.loadArrivalInfo(place, arrivalSwitch)
 	t.RefreshAccess()
-	if !t.user.Access.Reads(place) {
+	if !t.user.Events.Access.Reads(place) {
 		return false
 	}
 	onLeave()
@@ -288,7 +288,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
-	if t.user.Access.Reads(t.Place) {
+	if t.user.Events.Access.Reads(t.Place) {
 		t.unread.places[t.Place] = unreadPlace{stale: true} // Messages addressed to the user may still be unread in the place being left.
 	}
 	t.ClearedCount = slices.DeleteFunc(t.Unanswered(), func(m screen.Mark) bool { return m.Place != place })
@@ -317,7 +317,7 @@ func (t *Timeline) EnterPlace(place, partner string, cause reading.Cause, onLeav
 // CommandContext returns the information about the terminal and its place that slash commands need.
 func (t *Timeline) CommandContext() slash.Call {
 	c := slash.Call{Actor: t.user.Actor()}
-	if t.user.Access.Reads(t.Place) { // Commands must not read from a place that the user has lost access to.
+	if t.user.Events.Access.Reads(t.Place) { // Commands must not read from a place that the user has lost access to.
 		c.Place = t.Place
 	}
 	c.Room = t.Room

@@ -32,7 +32,7 @@ func (t *Timeline) showEvents(events []*turn.Event) {
 	var session id.Session
 	if slices.ContainsFunc(events, func(e *turn.Event) bool { return e.Kind != turn.Said }) {
 		session = t.user.Seat().Holds().Session
-		t.unread.dropInaccessible(&t.user.Access)
+		t.unread.dropInaccessible(&t.user.Events.Access)
 	}
 	for i, e := range events {
 		switch e.Kind {

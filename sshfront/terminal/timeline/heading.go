@@ -35,7 +35,7 @@ func (t *Timeline) recordHeading(a *arrivalInfo) bool {
 	if t.With != "" {
 		return true
 	}
-	maps.DeleteFunc(t.headings, func(place string, _ uint32) bool { return !t.user.Access.Reads(place) })
+	maps.DeleteFunc(t.headings, func(place string, _ uint32) bool { return !t.user.Events.Access.Reads(place) })
 	facts := a.absentReaders + a.about
 	if a.saysPrivate {
 		facts += strings.Join(a.onlineNicks, " ")

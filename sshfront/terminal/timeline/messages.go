@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/mention"
 	"moniker/sshfront/chat/record"
@@ -24,14 +25,14 @@ import (
 type displayMessage struct {
 	place string
 	history.Message
-	missed bool         // the terminal missed the message earlier, so the bell may ring if the message is addressed to the user
-	listed bool         // the message is in a list that spans places, so its room is shown
-	fresh  bool         // the message was just posted, so the bell may ring
-	fold   bool         // the message is in a recap or a search result, so it is folded if it is long
-	edited string       // formatted time of the original message; set only when showing an edit
-	bold   []string     // search matches to highlight
-	number int          // number of the search result; 0 for other messages
-	quoter *host.Quoter // resolves quotes for the page of results; may be nil
+	missed bool             // the terminal missed the message earlier, so the bell may ring if the message is addressed to the user
+	listed bool             // the message is in a list that spans places, so its room is shown
+	fresh  bool             // the message was just posted, so the bell may ring
+	fold   bool             // the message is in a recap or a search result, so it is folded if it is long
+	edited string           // formatted time of the original message; set only when showing an edit
+	bold   []string         // search matches to highlight
+	number int              // number of the search result; 0 for other messages
+	quoter *delivery.Quoter // resolves quotes for the page of results; may be nil
 
 	// The following fields are set when the message is printed.
 	forUser bool
@@ -88,7 +89,7 @@ func (t *Timeline) ShowResults(out slash.Outcome) {
 	before := t.target
 	t.historyCursor = cmp.Or(out.Bookmark, t.historyCursor)
 	t.LastSearch = cmp.Or(out.Search, t.LastSearch)
-	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
+	quoter := delivery.Quoter{To: t.user.Recipient(), Page: out.Shown}
 	all := make([]displayMessage, len(out.Shown))
 	for i, m := range out.Shown {
 		all[i] = displayMessage{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter}
@@ -113,7 +114,7 @@ func (t *Timeline) ShowResults(out slash.Outcome) {
 
 // showMessage prints a message if the user may read its place. It does not advance any read position.
 func (t *Timeline) showMessage(p *displayMessage) {
-	if !p.fresh && !t.user.Access.Reads(p.place) { // The feed reader has already checked access for a new message.
+	if !p.fresh && !t.user.Events.Access.Reads(p.place) { // The feed reader has already checked access for a new message.
 		return
 	}
 	own, private, elsewhere := p.From == t.identity(), p.To != "", p.place != t.Place
@@ -220,7 +221,7 @@ func (t *Timeline) restoreLastShown(before chat.Target, listed []displayMessage)
 func (t *Timeline) lookupQuote(p *displayMessage) (by, text string) {
 	quoter := p.quoter
 	if quoter == nil { // Do not look up the quote in the archive. All readers of a place get a new message at once, and would all query the archive together.
-		quoter = &host.Quoter{Client: t.user.Client(), StateOnly: p.fresh}
+		quoter = &delivery.Quoter{To: t.user.Recipient(), StateOnly: p.fresh}
 	}
 	q := quoter.Quote(p.place, p.ReplyTo)
 	switch q.Missing {

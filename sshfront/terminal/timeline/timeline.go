@@ -1,5 +1,5 @@
 // Package timeline shows cluster events on one terminal, in the same order for all users. It tracks the user's
-// current place, what they have been shown, and what is unread in other places. Events come from a host.Reader, which
+// current place, what they have been shown, and what is unread in other places. Events come from a delivery.Reader, which
 // enforces what the user may read. The package does not handle input, and package reading decides what is read.
 //
 //	timeline.go       reads the feed and handles gaps in it
@@ -32,6 +32,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/mention"
 	"moniker/sshfront/chat/search"
@@ -86,7 +87,7 @@ type Timeline struct {
 
 	host   *host.Host
 	user   *host.Attachment
-	reader *host.Reader
+	reader *delivery.Reader
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
@@ -110,7 +111,7 @@ type Timeline struct {
 // New returns a timeline that shows no events until ShowWelcome or Resume is called.
 func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 	t := &Timeline{
-		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, bannedRooms: map[string]bool{},
+		Location: RoomLocation(room.Lobby), host: h, user: user, reader: user.Events.NewReader(), screen: s, bannedRooms: map[string]bool{},
 		terminals: terminalTracker{host: h}, alerter: alerter{host: h, screen: s},
 		unread: unreadCounts{places: map[string]unreadPlace{}}, headings: map[string]uint32{},
 	}
@@ -132,7 +133,7 @@ func (t *Timeline) refreshPrivacy() {
 func (t *Timeline) LastShownEvent() id.Event { return t.reader.Position().Event }
 
 // SetLastShownEvent sets the feed position of a resumed terminal to the last event that its previous node showed.
-func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
+func (t *Timeline) SetLastShownEvent(e id.Event) { t.reader.Seek(delivery.Position{Event: e}) }
 
 // DefaultTarget returns the messages that a command such as /edit would refer to if the user started typing it now.
 // The result depends on what the terminal has shown so far.
@@ -204,8 +205,8 @@ func (t *Timeline) Tick(now time.Time) {
 
 // RefreshAccess reloads the places that the user may read from the latest applied state.
 func (t *Timeline) RefreshAccess() {
-	t.user.RefreshAccess()
-	t.unread.dropInaccessible(&t.user.Access)
+	t.user.Events.RefreshAccess()
+	t.unread.dropInaccessible(&t.user.Events.Access)
 }
 
 // LoadPrefs loads the user's settings from the state and applies them to the screen.
@@ -233,8 +234,8 @@ func (t *Timeline) ShowPendingEvents() (more bool) {
 // CatchUp shows all pending events, so that the caller's next output appears below them.
 func (t *Timeline) CatchUp() { t.catchUp(t.reader.Next, t.reader.Head()) }
 
-// nextBatch is a method of host.Reader that returns the next events before head.
-type nextBatch func(head uint64) (b host.Batch, more bool)
+// nextBatch is a method of delivery.Reader that returns the next events before head.
+type nextBatch func(head uint64) (b delivery.Batch, more bool)
 
 func (t *Timeline) catchUp(next nextBatch, head uint64) {
 	for t.live && t.screen.PendingBytes() < maxCatchUp && t.showNextBatch(next, head) {
@@ -264,7 +265,7 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 	var places []mention.Place
 	g := feedGap{t: t, after: after.Max(t.gapEnd)}
 	t.host.View(func(st *fsm.State) {
-		t.gapEnd = t.host.PositionOf(st).Event
+		t.gapEnd = delivery.LastEvent(st)
 		if !until.IsZero() {
 			t.gapEnd = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}

@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/chathistory"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/delivery"
 	"moniker/sshfront/chat/mention"
 )
 
@@ -180,7 +180,7 @@ func (u *unreadCounts) invalidate(place string) {
 }
 
 // dropInaccessible removes the counts of places that the user can no longer read.
-func (u *unreadCounts) dropInaccessible(a *host.Access) {
+func (u *unreadCounts) dropInaccessible(a *delivery.Access) {
 	before := len(u.places)
 	maps.DeleteFunc(u.places, func(place string, _ unreadPlace) bool { return a.Live && !a.Reads(place) })
 	if len(u.places) < before {

@@ -15,8 +15,9 @@ import (
 var untranslated = map[string]string{
 	"for the log": `keyboard.go keychoice.go memory.go output.go resume.go server.go
 		sshfront.dropSilent sshfront.dropStuckWrite sshfront.dropStuckClose sshfront.dropNoSession sshfront.dropTooManyRekeys sshfront.dropTooManyRequests
-		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.runAdmin exec.end host.RecordClaim host.EndReason host.ErrAccessDenied
-		host.Apply host.rejectionReason host.LogTurnedAway host.turnedAwayForPersonsKey host.End host.Open host.Keep host.WrongCode terminal/session/phase.go session.handleResult
+		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.runAdmin exec.end host.RecordClaim host.EndReason delivery.ErrAccessDenied
+		host.Apply admission.LogReason host.LogTurnedAway host.turnedAwayForPersonsKey host.WrongCode
+		cmdsession.End cmdsession.Open cmdsession.Keep terminal/session/phase.go session.handleResult
 		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend chat/tap`,
 	"sent before the client's language is known": "limit/gate handshake.go refuse.go sshfront.acceptChannel",
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind slash.OfferRefusal host.NoMajority

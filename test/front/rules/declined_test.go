@@ -6,24 +6,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 )
 
 func checkFullDiskIsReported(s *fronttest.Fixture) {
-	assertDeclineReasonIsShown(s, host.ErrDiskFull, "disk is full")
+	assertDeclineReasonIsShown(s, propose.ErrDiskFull, "disk is full")
 }
 
 // checkBusyClusterIsReported checks that the user is notified when a busy cluster declines a message. A bot's message
 // is delayed instead, because released bot clients do not retry a refused message.
 func checkBusyClusterIsReported(s *fronttest.Fixture) {
 	if !slices.Contains([]string{"bot", "bot command", "bot with after", "webhook"}, s.Interface.Name) {
-		assertDeclineReasonIsShown(s, host.ErrBusy, "too busy")
+		assertDeclineReasonIsShown(s, propose.ErrBusy, "too busy")
 		return
 	}
 	v := s.PrepareClient(s.Interface, "ops")
-	s.Cluster.DeclinePosts.Store(new(host.ErrBusy))
+	s.Cluster.DeclinePosts.Store(new(propose.ErrBusy))
 	v.Do(fronttest.CanPost, "delayed")
 	s.Cluster.DeclinePosts.Store(nil)
 	synctest.Sleep(5 * time.Second) // virtual time
@@ -65,7 +65,7 @@ func TestMessageReturnsToPromptWhenDiskIsFull(t *testing.T) {
 		h := fronttest.StartServer(t, w.N1, nil)
 		bob, alice := h.LogInToLobby("bob"), h.LogInToLobby("alice")
 		for typed, shown := range map[string]string{"hello": "alice  hello", "/me waves": "alice waves", "/msg bob psst": "[alice]  psst"} {
-			w.DeclinePosts.Store(new(host.ErrDiskFull))
+			w.DeclinePosts.Store(new(propose.ErrDiskFull))
 			alice.Out.Clear()
 			alice.Type(typed + "\r")
 			alice.WaitForText("disk is full")

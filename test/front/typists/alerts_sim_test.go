@@ -15,7 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
 )
@@ -240,7 +240,7 @@ func (s *alertSim) dropNextCommandResult() {
 }
 
 func (s *alertSim) fillDisks() {
-	s.cluster.DeclinePosts.Store(new(host.ErrDiskFull))
+	s.cluster.DeclinePosts.Store(new(propose.ErrDiskFull))
 	s.waitOutFault("the disks are full")
 	s.cluster.DeclinePosts.Store(nil)
 }

@@ -6,7 +6,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 )
 
 // Node is one node of a fake Cluster. It implements host.Cluster.
@@ -18,7 +20,7 @@ type Node struct {
 }
 
 // Feed returns the events of the replica.
-func (n *Node) Feed() host.Feed { return &n.Cluster.Events }
+func (n *Node) Feed() fanout.Feed { return &n.Cluster.Events }
 
 // View calls f with the state of the replica.
 func (n *Node) View(f func(*fsm.State)) {
@@ -35,7 +37,7 @@ func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	case a := <-answer:
 		return a, nil
 	case <-ctx.Done():
-		return fsm.Answer{}, host.ErrUnknown
+		return fsm.Answer{}, propose.ErrUnknown
 	}
 }
 

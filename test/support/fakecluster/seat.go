@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 )
 
 // Seat is a session's link to its Node. It implements host.Seat.
@@ -78,23 +79,23 @@ func (s *Seat) Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 		}
 	case <-ctx.Done():
 	}
-	return fsm.Answer{}, host.ErrUnknown
+	return fsm.Answer{}, propose.ErrUnknown
 }
 
 // Do proposes a command of the session, and calls done with the result.
 func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
 	h := s.Holds()
 	if !h.Attached {
-		done(fsm.Answer{}, host.ErrUnsent)
+		done(fsm.Answer{}, propose.ErrUnsent)
 		return
 	}
 	c := build(h.Session, h.Token)
 	if reason := s.Node.Cluster.DeclinePosts.Load(); reason != nil && c.Kind() == fsm.KindPost {
-		done(fsm.Answer{}, errors.Join(host.ErrUnsent, *reason))
+		done(fsm.Answer{}, errors.Join(propose.ErrUnsent, *reason))
 		return
 	}
 	if s.Node.Cluster.LoseAnswer.Swap(false) {
-		s.commit(c, func(fsm.Answer) { done(fsm.Answer{}, host.ErrUnknown) })
+		s.commit(c, func(fsm.Answer) { done(fsm.Answer{}, propose.ErrUnknown) })
 		return
 	}
 	s.Node.Cluster.propose(func() { s.commit(c, func(a fsm.Answer) { done(a, nil) }) })
@@ -120,7 +121,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error)
 	case a := <-answer:
 		return a, nil
 	case <-ctx.Done():
-		return fsm.Answer{}, host.ErrUnknown
+		return fsm.Answer{}, propose.ErrUnknown
 	}
 }
 

@@ -11,7 +11,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/chat/pushstate"
 )
 
@@ -66,7 +68,7 @@ func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.A
 	return a, toHostError(err)
 }
 
-func (c clusterAdapter) Feed() host.Feed { return c.Node.Feed() }
+func (c clusterAdapter) Feed() fanout.Feed { return c.Node.Feed() }
 
 type seatAdapter struct{ *cluster.Seat }
 
@@ -92,11 +94,11 @@ func toHostError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, cluster.ErrDiskFull):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrDiskFull)
+		return fmt.Errorf("%w: %w", propose.ErrUnsent, propose.ErrDiskFull)
 	case errors.Is(err, cluster.ErrBusy):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, host.ErrBusy)
+		return fmt.Errorf("%w: %w", propose.ErrUnsent, propose.ErrBusy)
 	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
-		return fmt.Errorf("%w: %w", host.ErrUnsent, err)
+		return fmt.Errorf("%w: %w", propose.ErrUnsent, err)
 	}
-	return fmt.Errorf("%w: %w", host.ErrUnknown, err)
+	return fmt.Errorf("%w: %w", propose.ErrUnknown, err)
 }

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"moniker/cluster"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/propose"
 )
 
 func TestSessionErrorPreservesRejectionReason(t *testing.T) {
-	for from, want := range map[error]error{cluster.ErrBusy: host.ErrBusy, cluster.ErrDiskFull: host.ErrDiskFull} {
-		if got := toHostError(from); !errors.Is(got, want) || !errors.Is(got, host.ErrUnsent) {
+	for from, want := range map[error]error{cluster.ErrBusy: propose.ErrBusy, cluster.ErrDiskFull: propose.ErrDiskFull} {
+		if got := toHostError(from); !errors.Is(got, want) || !errors.Is(got, propose.ErrUnsent) {
 			t.Errorf("%v becomes %v", from, got)
 		}
 	}

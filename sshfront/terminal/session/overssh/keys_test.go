@@ -12,7 +12,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/sshfront"
-	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/fanout"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -248,10 +248,10 @@ type delayedWatchNode struct {
 	begin chan struct{}
 }
 
-func (n *delayedWatchNode) Feed() host.Feed { return delayedWatchFeed{n.Node.Feed(), n} }
+func (n *delayedWatchNode) Feed() fanout.Feed { return delayedWatchFeed{n.Node.Feed(), n} }
 
 type delayedWatchFeed struct {
-	host.Feed
+	fanout.Feed
 	node *delayedWatchNode
 }
 
