@@ -42,7 +42,7 @@
 //
 // State.Apply (apply.go) reads the timestamp of an entry and runs its commands. Each subject has a file with its
 // commands, such as ownership.go, messages.go and rooms.go, and command.go lists them all. rights.go decides who may
-// do what in a room, and alerts.go who may call. State.NextEpoch (epoch.go) is not a command. It derives the state of
+// do what in a room, and calls.go who may call. State.NextEpoch (epoch.go) is not a command. It derives the state of
 // a new cluster from the state of a lost cluster.
 //
 // Commands change tables. Each table is a small package: lease (nicknames, sessions and node leases), stream, room,

@@ -67,8 +67,6 @@ func (s *Server) Counts() Counts {
 		EvictedIdle: c.idle.Load(), EvictedRekeys: c.rekeys.Load(), EvictedFloods: c.floods.Load(),
 		ClientBytes: s.memory.Used(), OverBudget: c.overBudget.Load(),
 	}
-	if pusher := s.Host.Pusher(); pusher != nil {
-		all.PushesSent, all.PushesFailed, all.PushesDropped = pusher.Counts()
-	}
+	all.PushesSent, all.PushesFailed, all.PushesDropped = s.Host.PushNode.Counts()
 	return all
 }

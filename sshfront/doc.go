@@ -78,12 +78,12 @@
 //	terminal/reading   decides when the message counts as read
 //	chat/record        turns the event into JSON for scripts and bots
 //
+// The line rings phones:
+//
+//	chat/calls         has calls, pushes, taps and the roll, and leads from @all to the phone and back
+//
 // The line is read later:
 //
-//	chat/push          sends calls and unread mentions to a phone
-//	chat/pushstate     says whether a node can ring phones, and which node does
-//	chat/pushtopic     creates the phone's address, and decides who has push
-//	chat/tap           lets a phone answer a call with a button
 //	chat/chathistory   reads messages from memory and the archive
 //	chat/search        finds old messages
 //	chat/export        writes a room or a user as JSON lines

@@ -91,7 +91,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
 	wg.Go(func() { s.watchHostKeys(ctx) })
-	wg.Go(func() { s.Host.RunPushes(ctx) })
+	wg.Go(func() { s.Host.PushNode.Run(ctx) })
 	for pause := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {

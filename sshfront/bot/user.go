@@ -108,10 +108,10 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 // testPush implements /notify test. If the user has push off, it succeeds and explains why nothing is sent.
 func (j *requestJob) testPush() (requestPlan, error) {
 	client := j.user.Client()
-	test := client.PushTest(client.Lang())
+	test := j.host.PushNode.PrepareTest(client.Identity(), client.Lang())
 	if test == nil {
 		text := texts.PushOff(client.Lang())
-		if j.host.PushURL == "" {
+		if j.host.Push.URL == "" {
 			text = texts.NoPush(client.Lang(), j.host.NodeName)
 		}
 		return requestPlan{doneText: func() string { return text }}, nil

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/text/lang"
 )
 
@@ -66,7 +67,7 @@ func PrivateRoomJoinEvent(st *fsm.State, place string, who id.Identity) id.Event
 	if r, _ := st.Rooms().Room(place); !r.Private {
 		return id.Event{}
 	}
-	return JoinEvent(st, place, who)
+	return lookup.JoinEvent(st, place, who)
 }
 
 // CheckStillPrivate returns an error if the room was made public while the user was typing. No operation calls it,
@@ -77,7 +78,7 @@ func (a Actor) CheckStillPrivate() (err error) {
 		return nil
 	}
 	a.View(func(st *fsm.State) {
-		if JoinEvent(st, a.Place, a.Who) == was && PrivateRoomJoinEvent(st, a.Place, a.Who) != was {
+		if lookup.JoinEvent(st, a.Place, a.Who) == was && PrivateRoomJoinEvent(st, a.Place, a.Who) != was {
 			err = ambiguousAudienceRefusal("Not sent, because %s was opened to everybody while you typed.", a.Place)
 		}
 	})

@@ -11,9 +11,9 @@
 //     confirmation is needed if the action explicitly names the one message to destroy or the one user to admit.
 //     Programs are not asked to confirm.
 //
-// The packages in this directory have the other rules that the interfaces share, such as what a session may read (host)
-// and whom a message addresses (mention). Package sshfront lists them. The permissions themselves are in package fsm:
-// see State.MayLogIn, State.MayCall and rights.go.
+// The packages in this directory have the other rules that the interfaces share, such as who may log in (admission),
+// what a session may read (delivery) and whom a call rings (calls). Package sshfront lists them. The permissions
+// themselves are in package fsm: see State.MayLogIn, State.MayCall and rights.go.
 //
 // The caller decides which place an input line applies to. At a terminal, package queue holds back lines that were
 // typed for a different place.
@@ -29,11 +29,7 @@
 //	places.go      resolves an argument to a place
 //	lists.go       lists users, rooms and bans as records; readers.go decides who is listed as a reader of a room
 //	messages.go    post, edit, delete, react; notes.go reports who will not see a message
-//	alerts.go      finds @here and @all, and says why they had no effect; reach.go says whom a call can reach
-//	directcall.go  says whether a call in a direct message can alert its recipient
-//	roll.go        finds who has answered a call; findcall.go chooses that call
-//	presence.go    tells a person from a program that uses their account
-//	phones.go      says whose phone can ring, and explains failing pushes
+//	alerts.go      asks package calls what has become of a message's @all or @here
 //	rooms.go       join, leave, invite
 //	modes.go       the topic and the other properties of a room
 //	moderation.go  kick, ban, mute, appoint a moderator

@@ -15,16 +15,6 @@ import (
 	"moniker/sshfront/chat/record"
 )
 
-// MembersPerLock is the maximum number of users or rooms to visit before releasing the state's lock.
-const MembersPerLock = 500
-
-// ViewInChunks calls f for each chunk of a long list, and releases the state's lock between chunks.
-func ViewInChunks[T any](view lookup.View, all []T, f func(st *fsm.State, chunk []T)) {
-	for chunk := range slices.Chunk(all, MembersPerLock) {
-		view(func(st *fsm.State) { f(st, chunk) })
-	}
-}
-
 // ListedUser is an entry in a list of connected users.
 type ListedUser struct {
 	record.User
@@ -36,7 +26,7 @@ type ListedUser struct {
 // lookup.OnlineNicks or ConnectedMembers.
 func (a Actor) Users(names []lookup.Nick) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
-	ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Nick) {
+	lookup.ViewInChunks(a.View, names, func(st *fsm.State, some []lookup.Nick) {
 		isOperator := st.IsRoomOperatorFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Nick(listed.Key)
@@ -112,7 +102,7 @@ func (a Actor) Rooms() []ListedRoom {
 // RoomsByName returns the rooms with the given names, omitting rooms that do not exist or that the actor cannot see.
 func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
 	connected := lookup.CountOnlineByRoom(a.View)
-	ViewInChunks(a.View, names, func(st *fsm.State, some []string) {
+	lookup.ViewInChunks(a.View, names, func(st *fsm.State, some []string) {
 		for _, name := range some {
 			listed, sees := record.OfRoom(st, name, a.Who)
 			_, invited := InvitedBy(st, name, a.Who)
@@ -155,7 +145,7 @@ func (a Actor) CountUnread(shown func(place string) id.Event, wanted func(place 
 func (a Actor) ConnectedMembers(place string) (all []lookup.Nick) {
 	large := false
 	a.View(func(st *fsm.State) {
-		large = st.Rooms().Size(place) > MembersPerLock
+		large = st.Rooms().Size(place) > lookup.MembersPerLock
 		if !large {
 			all = ConnectedNicksIn(st, place)
 		}

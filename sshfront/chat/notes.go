@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
@@ -45,7 +43,7 @@ type mentionCandidate struct {
 func (a Actor) absentMentionNotes(m, before history.Message) string {
 	var notes []string
 	var noted []User
-	present := a.memberNickMatcher()
+	present := mention.MemberNickMatcher(a.View, a.Place)
 	var search match.MentionSearch // shared by all candidates, so that one work limit covers them all
 	for _, r := range a.mentionCandidates(m) {
 		same := func(u User) bool { return u.ID == r.ID || u.Nick == r.Nick }
@@ -74,17 +72,10 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 	return strings.Join(notes, "\n")
 }
 
-// memberNickMatcher returns a function that reports whether a nickname belongs to a member of the actor's room.
-func (a Actor) memberNickMatcher() func(name string) bool {
-	return func(name string) bool {
-		return fsm.Query(a.View, func(st *fsm.State) bool { return mention.IsMemberNick(st, a.Place, name) })
-	}
-}
-
 // mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
 // each of their nicknames that occurs in the text. It omits the members if there are too many.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
-	addressed := addressedNames(m.Text, maxAddressed)
+	addressed := mention.AddressedNames(m.Text, maxAddressed)
 	text := match.Fold(m.Text) // outside the lock
 	inText := func(name string) bool { return strings.Contains(text, match.Fold(name)) }
 	a.View(func(st *fsm.State) {
@@ -100,7 +91,7 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 				}
 			}
 		}
-		if n := st.Rooms().Size(a.Place); n > MembersPerLock || n*len(m.Text) > maxSearchCost {
+		if n := st.Rooms().Size(a.Place); n > lookup.MembersPerLock || n*len(m.Text) > maxSearchCost {
 			return
 		}
 		for _, who := range st.Rooms().Crowd(a.Place) {
@@ -118,40 +109,6 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 			}
 		}
 	})
-	return all
-}
-
-// addressedNames returns the possible nicknames in a leading "alice, bob:" prefix and after each @ in the text. It
-// tries at most limit spellings.
-func addressedNames(text string, limit int) (all []lease.Nick) {
-	tried := 0
-	try := func(word string) {
-		tried++
-		if tried > limit {
-			return
-		}
-		if n, err := nick.Parse(word); err == nil {
-			all = append(all, lease.Nick(n))
-		}
-	}
-	if end := strings.IndexAny(text, ":：\n"); end > 0 && text[end] != '\n' {
-		for word := range strings.FieldsFuncSeq(text[:end], func(r rune) bool { return strings.ContainsRune(",，、", r) }) {
-			try(strings.TrimSpace(word))
-		}
-	}
-	for _, rest := range strings.Split(strings.ReplaceAll(text, "＠", "@"), "@")[1:] {
-		last := ' '
-		for i, r := range rest[:min(len(rest), nick.MaxBytes)] + " " {
-			inName := unicode.In(r, unicode.L, unicode.N, unicode.M)
-			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some writing systems do not separate words with spaces
-				try(rest[:i])
-			}
-			last = r
-			if !inName && !strings.ContainsRune("-_.", r) {
-				break
-			}
-		}
-	}
 	return all
 }
 

@@ -155,9 +155,3 @@ func IsMemberOrOperator(st *fsm.State, room string, who id.Identity) bool {
 func (a Actor) IsMemberOf(name string) bool {
 	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(name, a.Who) })
 }
-
-// JoinEvent returns the event by which a user joined a room. It is zero if they are not in it.
-func JoinEvent(st *fsm.State, place string, who id.Identity) id.Event {
-	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
-	return m.Since
-}

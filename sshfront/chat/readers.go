@@ -17,7 +17,7 @@ import (
 func RoomReaders(view lookup.View, place string) []record.Reader {
 	users := fsm.Query(view, func(st *fsm.State) []id.Identity { return membersAndInvitees(st, place) })
 	all := make([]record.Reader, 0, len(users))
-	ViewInChunks(view, users, func(st *fsm.State, some []id.Identity) {
+	lookup.ViewInChunks(view, users, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if status := readerStatus(st, place, who); status != "" {
 				name := latestNick(st, who)

@@ -176,7 +176,7 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 func (a Actor) membersByKey(prefix string) []User {
 	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return membersAndInvitees(st, a.Place) })
 	var found []id.Identity
-	ViewInChunks(a.View, members, func(st *fsm.State, some []id.Identity) {
+	lookup.ViewInChunks(a.View, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if strings.HasPrefix(string(who), prefix) || strings.HasPrefix(string(lookup.DisplayKey(st, who)), prefix) {
 				found = append(found, who)
@@ -208,7 +208,7 @@ func (a Actor) membersFormerlyNamed(name string, owner id.Identity) []User {
 
 // filterByLastNick returns the users whose most recent nickname satisfies match, sorted by identity.
 func (a Actor) filterByLastNick(all []id.Identity, match func(last string) bool) (found []User) {
-	ViewInChunks(a.View, all, func(st *fsm.State, some []id.Identity) {
+	lookup.ViewInChunks(a.View, all, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if p, _ := st.Users().Get(who); match(p.Nick) {
 				found = append(found, User{who, DisambiguateNick(st, who, p.Nick)})

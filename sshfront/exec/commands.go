@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 	"moniker/sshfront/text/flaghelp"
 	"moniker/sshfront/text/lang"
 )
@@ -66,7 +66,7 @@ refused until that user writes to you.`,
 			help: `A private room lists all its readers: connected, offline and invited users, and
 those who are locked out. An open room lists its connected members.`,
 		},
-		{name: chat.RollCommand, args: "ROOM [ID]", summary: "show who has answered a call", help: rollcallHelp, run: command.rollcall},
+		{name: calls.RollCommand, args: "ROOM [ID]", summary: "show who has answered a call", help: rollcallHelp, run: command.rollcall},
 		{name: "whois", args: "[--json] NAME", summary: "show who owns a nickname", run: command.whois},
 		{name: "export", summary: "print all your data as JSON lines", help: exportHelp, run: command.export},
 		{name: "admin", args: "...", summary: "manage the cluster (operators only)", prose: true, run: command.runAdmin},

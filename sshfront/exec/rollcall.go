@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/host"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls"
+	"moniker/sshfront/chat/calls/pushstate"
+	"moniker/sshfront/chat/calls/rollcall"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/amount"
@@ -92,19 +92,19 @@ func (c command) parseRollcallArgs() (a rollcallArgs, exit int, ok bool) {
 	return a, exitDone, true
 }
 
-func (c command) awaitRoll(args rollcallArgs) (chat.Roll, error) {
+func (c command) awaitRoll(args rollcallArgs) (calls.Roll, error) {
 	if err := c.Client.Throttle(c.ctx, ratelimit.Read); err != nil {
-		return chat.Roll{}, err
+		return calls.Roll{}, err
 	}
 	defer c.warnIfStale() // The node may lose its majority during the wait.
 	actor, err := c.Client.Actor().ResolveJoinedRoom(args.room)
 	if _, err := placeOrJoinHint(actor, err); err != nil {
-		return chat.Roll{}, err
+		return calls.Roll{}, err
 	}
-	return host.AwaitRoll(c.ctx, actor, id.Event(args.call), args.wait)
+	return rollcall.Await(c.ctx, actor, id.Event(args.call), args.wait)
 }
 
-func (c command) printRoll(r chat.Roll, asJSON bool) error {
+func (c command) printRoll(r calls.Roll, asJSON bool) error {
 	if asJSON {
 		return c.writeJSON(rollRecord{
 			ID: record.ID(r.Call.ID), Time: record.Time(r.Call.Wall), Room: r.Room, Nick: r.Call.Nick, Owner: r.Call.From,

@@ -285,7 +285,7 @@ func (s *sendCommand) sendMessage(text string) error {
 		return nil
 	}
 	// ordinary piped text gets no warnings about mentions, because mentions in program output are accidental
-	if s.text != "" || asksForCall || actor.AddressesRoom(text, s.sender.Form) || s.partnerHasNoAccess() {
+	if s.text != "" || asksForCall || actor.Caller().AddressesRoom(text, s.sender.Form) || s.partnerHasNoAccess() {
 		for note := range strings.Lines(s.sender.Note()) {
 			if err := s.warnOnce(strings.TrimSpace(note)); err != nil {
 				return err
@@ -313,7 +313,7 @@ func (s *sendCommand) checkCallWord(text string) error {
 	if s.text == "" || s.call {
 		return nil
 	}
-	calls, warning := s.session.c.Client.Actor().WithPlace(s.place).CheckCallWord(text)
+	calls, warning := s.session.c.Client.Actor().WithPlace(s.place).Caller().CheckCallWord(text)
 	s.hasCallWord = s.hasCallWord || calls
 	if warning == "" {
 		return nil

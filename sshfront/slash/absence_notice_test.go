@@ -8,7 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
 )
 
 // postAndGetNotice advances the clock by a millisecond, posts text and returns the notice that the sender receives.
@@ -137,7 +137,7 @@ func TestSenderIsNotifiedOnceThatConversationPartnerIsOffline(t *testing.T) {
 func TestAbsenceNoticesAreBounded(t *testing.T) {
 	w := newDevRoom(t, "alice")
 	var all []string
-	for i := range chat.MembersPerLock {
+	for i := range lookup.MembersPerLock {
 		name := fmt.Sprint("user", i, "x")
 		w.connect(name, 1)
 		w.join(name, "#dev")

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 )
 
 const (
@@ -24,7 +25,7 @@ type openedRoom struct {
 
 func newOpenedRoom(t *testing.T) openedRoom {
 	w := newBusyRoom(t)
-	w.connectBot("tea", "poll", chat.RollCommand)
+	w.connectBot("tea", "poll", calls.RollCommand)
 	w.join("tea", "#crew")
 	w.mustApplyAsUser("alice", fsm.SetPrivate{Room: "#crew", On: true}.By)
 	before := chat.Target{PrivateRoom: chat.PrivateRoomJoinEvent(w.State, "#crew", identityOf("alice"))}
@@ -82,7 +83,7 @@ func TestNoCommandWritesTextToRoomThatWasOpenedMeanwhile(t *testing.T) {
 			writers = append(writers, cmd.Name)
 		}
 	}
-	for _, name := range []string{"me", "edit", "react", "topic", "kick", "ban", "mute", chat.RollCommand} {
+	for _, name := range []string{"me", "edit", "react", "topic", "kick", "ban", "mute", calls.RollCommand} {
 		if !slices.Contains(writers, name) {
 			t.Errorf("/%s writes text with none of the sample arguments", name)
 		}

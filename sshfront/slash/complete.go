@@ -154,7 +154,7 @@ func matchingNicks(c Call, word string) []string {
 			s.addMembers(place)
 		}
 	}
-	chat.ViewInChunks(c.View, private, func(st *fsm.State, batch []string) {
+	lookup.ViewInChunks(c.View, private, func(st *fsm.State, batch []string) {
 		for _, place := range batch {
 			if who, _ := chat.Partner(place, c.Who); len(s.found) < maxCandidates {
 				s.add(st, who)
@@ -213,7 +213,7 @@ func (s *nickSearch) addMembers(place string) {
 		return
 	}
 	var notIgnored, ignored []string
-	chat.ViewInChunks(s.call.View, members, func(st *fsm.State, batch []id.Identity) {
+	lookup.ViewInChunks(s.call.View, members, func(st *fsm.State, batch []id.Identity) {
 		for _, who := range batch {
 			if keys := s.matchingKeys(st, who); s.own.Ignoring(who) {
 				ignored = append(ignored, keys...)
@@ -232,7 +232,7 @@ func (s *nickSearch) addMembers(place string) {
 
 // addConnected adds the members of a room who are connected.
 func (s *nickSearch) addConnected(place string) {
-	chat.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []lookup.Nick) {
+	lookup.ViewInChunks(s.call.View, s.connected(), func(st *fsm.State, batch []lookup.Nick) {
 		for _, n := range batch {
 			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
 				s.add(st, n.Owner)

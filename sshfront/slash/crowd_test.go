@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
 )
 
 // newCrowdedCluster returns a cluster with alice and the given number of lobby members, named p0, p1 and so on. The
@@ -95,7 +96,7 @@ func TestFormerNickLookupDoesNotScanLargeRoom(t *testing.T) {
 		if who, err := c.ResolveMember(typed); who.ID != want {
 			t.Errorf("%s means %q (%v), want %q", typed, who.ID, err, want)
 		}
-		if views >= chat.MaxMembersScanned/chat.MembersPerLock {
+		if views >= chat.MaxMembersScanned/lookup.MembersPerLock {
 			t.Errorf("%s: the state is locked %d times, which is enough to visit all members", typed, views)
 		}
 	}

@@ -3,7 +3,7 @@ package slash
 import (
 	"strings"
 
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 	"moniker/sshfront/chat/texts"
 )
 
@@ -15,7 +15,7 @@ func explainSubject(c Call, name string) (text, command string) {
 	switch {
 	case name == "push", name == "ntfy", name == "推送":
 		return explainPush(c), ""
-	case name == "call", name == "calls", name == "all", name == "呼叫", isSigned && chat.AddressesWholeRoom(word):
+	case name == "call", name == "calls", name == "all", name == "呼叫", isSigned && calls.AddressesWholeRoom(word):
 		return explainCalls(c), "call"
 	}
 	return "", ""

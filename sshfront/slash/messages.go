@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
@@ -137,7 +138,7 @@ func runMsg(c Call) Outcome {
 func runCall(c Call) Outcome {
 	to, _ := cutWord(c.Args)
 	to = strings.ToLower(strings.TrimPrefix(foldWidth(to), "@"))
-	if _, err := c.ResolveRecipient(to); err != nil && (strings.HasPrefix(to, "#") || chat.AddressesWholeRoom(to)) {
+	if _, err := c.ResolveRecipient(to); err != nil && (strings.HasPrefix(to, "#") || calls.AddressesWholeRoom(to)) {
 		return c.refusef("/call rings one user. To call a room, write @all and your text in it.")
 	}
 	return sendToNamedUser(c, chat.Message{Call: true})

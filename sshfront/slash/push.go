@@ -6,7 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/pushtopic"
+	"moniker/sshfront/chat/calls/pushtopic"
 	"moniker/sshfront/chat/texts"
 )
 

@@ -4,7 +4,8 @@ import (
 	"cmp"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
+	"moniker/sshfront/chat/calls/rollcall"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/record"
 )
@@ -27,7 +28,7 @@ func runRollcall(c Call) Outcome {
 }
 
 // findRoll returns the roll for at most one room and an ID, which may be zero.
-func findRoll(c Call, rooms []string, call id.Event) (chat.Roll, error) {
+func findRoll(c Call, rooms []string, call id.Event) (calls.Roll, error) {
 	actor := c.Actor
 	actor.Place = cmp.Or(c.Place, c.Room)
 	namesPlace := c.Kind == clientkind.Bot || c.Kind == clientkind.Bridge // Their requests have a field for it.
@@ -35,11 +36,11 @@ func findRoll(c Call, rooms []string, call id.Event) (chat.Roll, error) {
 	case len(rooms) > 0:
 		named, err := c.ResolveJoinedRoom(rooms[0])
 		if err != nil {
-			return chat.Roll{}, err
+			return calls.Roll{}, err
 		}
-		return named.Roll(call)
+		return rollcall.Find(named, call)
 	case call.IsZero() && !namesPlace:
-		return actor.RollInAnyRoom()
+		return rollcall.FindInAnyRoom(actor)
 	}
-	return actor.Roll(call)
+	return rollcall.Find(actor, call)
 }

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/render"
 )
@@ -100,7 +101,7 @@ func conversationRows(c Call) (rows [][]string) {
 	var all []conversation
 	own := c.Profile()
 	places := fsm.Query(c.View, func(st *fsm.State) []string { return listConversations(st, c.Who) })
-	chat.ViewInChunks(c.View, places, func(st *fsm.State, batch []string) {
+	lookup.ViewInChunks(c.View, places, func(st *fsm.State, batch []string) {
 		for _, place := range batch {
 			other, _ := chat.Partner(place, c.Who)
 			with, last := chat.PartnerNick(st, place, c.Who), st.History().Last(place, 1)

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/record"
 	"moniker/sshfront/chat/texts"
@@ -66,7 +67,7 @@ func userCommands() []Command {
 		},
 		{
 			// The command has no Reads, because a line that goes to a bot is a write.
-			Name: chat.RollCommand, Usage: "[#ROOM] [ID]", MaxWords: 2, NeedsPlace: alwaysTrue, yieldsToBots: true,
+			Name: calls.RollCommand, Usage: "[#ROOM] [ID]", MaxWords: 2, NeedsPlace: alwaysTrue, yieldsToBots: true,
 			Help: "show who has answered a call (@all), and who is missing. An answer is a reaction to the call, a message in " +
 				"its room, a DM to you, or joining or writing in a room that it names. Those who have only tapped the button " +
 				"on their phone, or typed /me is coming, are listed as coming. Without ROOM, it shows your own call of the " +
@@ -120,7 +121,7 @@ func runSlashNames(c Call) Outcome {
 // describeReaders lists the readers of a private room, as in "Here: alice. Offline: dave. Invited: carol."
 func describeReaders(c Call, readers []record.Reader) string {
 	var here []string
-	chat.ViewInChunks(c.View, readers, func(st *fsm.State, some []record.Reader) {
+	lookup.ViewInChunks(c.View, readers, func(st *fsm.State, some []record.Reader) {
 		for _, r := range some {
 			if r.Status == record.ReaderConnected {
 				here = append(here, withStatusLabels(c.Lang, st, r.Label, r.Owner))

@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/text/lang"
 )
 
@@ -91,7 +91,7 @@ func TestLongListsAreBuiltInBatchesToReleaseStateLock(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.join("alice", "#ops")
-	for n := range 2*chat.MembersPerLock + 1 {
+	for n := range 2*lookup.MembersPerLock + 1 {
 		w.connect(fmt.Sprint("p", n), 1)
 		w.join(fmt.Sprint("p", n), "#ops")
 	}

@@ -9,6 +9,7 @@ import (
 
 func TestFrontEndDocListsEachPackageOnce(t *testing.T) {
 	assertDocListsPackages(t, "sshfront", `(?:(?:text|limit|chat|exec|terminal)/)?\w+`)
+	assertDocListsPackages(t, "sshfront/chat/calls", `\w+`)
 }
 
 func TestProgramDocListsEachPackageOnce(t *testing.T) {

@@ -113,14 +113,16 @@ func (ns *nodes) startFront(n *sim.Node) {
 	process := n.Node
 	config := host.Config{
 		NodeName: n.Name, Cluster: frontadapter.Cluster(process), Archive: n.Archive(), Now: n.Clock.Now,
-		Health:        func() host.Health { return frontadapter.Health(process) },
-		PushReports:   frontadapter.PushReports(process),
-		PushTransport: link{ns.server, ns.processes, func() leader { return inCurrentTerm(n) }},
-		PushOff:       ns.withoutURL[n] == pushOff,
-		PushText:      ns.pushText,
+		Health: func() host.Health { return frontadapter.Health(process) },
+		Push: push.Options{
+			Reports:   frontadapter.PushReports(process),
+			Transport: link{ns.server, ns.processes, func() leader { return inCurrentTerm(n) }},
+			Off:       ns.withoutURL[n] == pushOff,
+			CallText:  ns.pushText,
+		},
 	}
 	if ns.withoutURL[n] == "" {
-		config.PushURL, config.PushToken = serverURL, token
+		config.Push.URL, config.Push.Token = serverURL, token
 	}
 	if ns.plant != nil {
 		ns.plant(&config, ns.cluster, n)

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/chat/pushstate"
 	"moniker/test/sim"
 	"moniker/test/support/long"
 )
@@ -83,14 +83,14 @@ func TestElectionAfterFailedPushIsFound(t *testing.T) {
 
 // staleReports offers the report that its node had some time ago, or else its first one.
 type staleReports struct {
-	host.PushReports
+	push.Reports
 	age time.Duration
 }
 
 func (s staleReports) Offer(own func() pushstate.Report) {
 	var mu sync.Mutex
 	var past []change[pushstate.Report]
-	s.PushReports.Offer(func() pushstate.Report {
+	s.Reports.Offer(func() pushstate.Report {
 		now := own()
 		mu.Lock()
 		defer mu.Unlock()
@@ -103,11 +103,11 @@ func (s staleReports) Offer(own func() pushstate.Report) {
 }
 
 func freezeReports(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
-	c.PushReports = staleReports{c.PushReports, 24 * time.Hour}
+	c.Push.Reports = staleReports{c.Push.Reports, 24 * time.Hour}
 }
 
 func delayReports(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
-	c.PushReports = staleReports{c.PushReports, 30 * time.Second}
+	c.Push.Reports = staleReports{c.Push.Reports, 30 * time.Second}
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)
@@ -119,8 +119,8 @@ type sendFunc func(body []byte) (*http.Response, error)
 
 // interceptPushes hands each push to f. Other requests pass unchanged.
 func interceptPushes(c *host.Config, f func(body []byte, send sendFunc) (*http.Response, error)) {
-	next := c.PushTransport
-	c.PushTransport = roundTripper(func(req *http.Request) (*http.Response, error) {
+	next := c.Push.Transport
+	c.Push.Transport = roundTripper(func(req *http.Request) (*http.Response, error) {
 		if !isPush(req) {
 			return next.RoundTrip(req)
 		}
@@ -180,8 +180,8 @@ func misread(answer, as behaviour) bug {
 
 // withdrawOnFailure makes a node leave its peers when it cannot reach ntfy.
 func withdrawOnFailure(c *host.Config, cluster *sim.Cluster, node *sim.Node) {
-	next := c.PushTransport
-	c.PushTransport = roundTripper(func(req *http.Request) (*http.Response, error) {
+	next := c.Push.Transport
+	c.Push.Transport = roundTripper(func(req *http.Request) (*http.Response, error) {
 		got, err := next.RoundTrip(req)
 		if err != nil {
 			cluster.Isolate(node)

@@ -82,8 +82,8 @@ func repeatTaps(c *host.Config, _ *sim.Cluster, _ *sim.Node) {
 
 // interceptSubscriptions hands each subscription to f. Other requests pass unchanged.
 func interceptSubscriptions(c *host.Config, f func(req *http.Request, next http.RoundTripper) (*http.Response, error)) {
-	next := c.PushTransport
-	c.PushTransport = roundTripper(func(req *http.Request) (*http.Response, error) {
+	next := c.Push.Transport
+	c.Push.Transport = roundTripper(func(req *http.Request) (*http.Response, error) {
 		if !isSubscription(req) {
 			return next.RoundTrip(req)
 		}

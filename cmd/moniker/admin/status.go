@@ -18,7 +18,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"

@@ -6,7 +6,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/node/frontadapter"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/text/safe"
 )
 

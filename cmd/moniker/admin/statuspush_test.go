@@ -7,7 +7,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 )
 
 func pushReport(state pushstate.State, cause string) cluster.PushReport {

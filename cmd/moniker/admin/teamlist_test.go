@@ -7,7 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/pushtopic"
+	"moniker/sshfront/chat/calls/pushtopic"
 )
 
 func TestTeamListShowsWhoCanBeReached(t *testing.T) {

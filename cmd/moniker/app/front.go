@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/host"
 )
 
@@ -26,15 +27,17 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 	if err != nil {
 		return nil, err
 	}
-	pushReports := frontadapter.PushReports(n)
+	pushes := push.Options{
+		URL: p.record.Push, Off: p.record.PushOff, Token: p.pushToken, Transport: p.pushTransport,
+		CallText: p.record.PushText != "", ClusterID: p.record.Cluster, Reports: frontadapter.PushReports(n),
+	}
 	server, err := sshfront.New(sshfront.Config{
 		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: resources.ClientMemoryBudget(),
 		OpenFiles: resources.MaxOpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.Changes(),
 		Config: host.Config{
 			NodeName: p.record.Name, Cluster: frontadapter.Cluster(n), Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
-			PushURL: p.record.Push, PushOff: p.record.PushOff, PushToken: p.pushToken, PushTransport: p.pushTransport, PushReports: pushReports,
-			PushText: p.record.PushText != "", ClusterID: p.record.Cluster,
+			Push:   pushes,
 			Health: func() host.Health { return frontadapter.Health(n) },
 			Others: func(name, user string) []string { return sshCommandsForOtherNodes(n, p.record, name, user) },
 		},
@@ -42,7 +45,7 @@ func newSSHServer(p nodeDeps, n *cluster.Node, commands *admin.Commands) (*sshfr
 	if err == nil {
 		p.metrics.Add(func() []monitor.Metric {
 			counts := server.Counts()
-			own := pushReports.OfVoters()[p.record.Name] // a non-voter has no report here, because it need not push
+			own := pushes.Reports.OfVoters()[p.record.Name] // a non-voter has no report here, because it need not push
 			return slices.Concat(monitor.SSHMetrics(counts), monitor.PushMetrics(counts, p.record.Push != ""), monitor.PushStateMetrics(own.State))
 		})
 	}

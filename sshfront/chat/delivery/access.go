@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/lookup"
 )
 
 // MayRead reports whether a user may read a place according to st. Users may read the rooms that they are in and their
@@ -43,7 +43,7 @@ func (a *Access) load(st *fsm.State, to Recipient, session id.Session) {
 	}
 	a.joinedAt, a.lastJoin = a.joinedAt[:0], id.Event{}
 	for _, name := range a.Rooms {
-		joined := chat.JoinEvent(st, name, to.Who)
+		joined := lookup.JoinEvent(st, name, to.Who)
 		a.joinedAt = append(a.joinedAt, joined)
 		if joined.After(a.lastJoin) {
 			a.lastJoin = joined

@@ -73,8 +73,8 @@ func (c *Client) Identity() id.Identity { return c.who }
 func (c *Client) Actor() chat.Actor {
 	return chat.Actor{
 		View: c.host.Cluster.View, Archive: c.host.serializedArchiveForUser(c.who), Node: c.host.NodeName,
-		PushURL: c.host.PushURL, PushText: c.host.PushText,
-		Who: c.who, Key: c.key, Lang: c.Lang(), Pushes: c.host.pushes,
+		PushURL: c.host.Push.URL, PushText: c.host.Push.CallText,
+		Who: c.who, Key: c.key, Lang: c.Lang(), Pushes: c.host.PushNode.ClusterState,
 	}
 }
 

@@ -2,7 +2,6 @@ package host
 
 import (
 	"errors"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -11,9 +10,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/admission"
+	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/fanout"
-	"moniker/sshfront/chat/push"
 	"moniker/sshfront/limit/loglimit"
 	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/limit/scheduler"
@@ -29,14 +28,7 @@ type Config struct {
 	Logger   hclog.Logger                     // if nil, nothing is logged
 	Now      func() time.Time                 // wall clock for times shown to users; defaults to time.Now
 	Limits   Limits
-
-	PushURL       string            // the ntfy server, without a path or a final slash; if empty, the node makes no requests
-	PushToken     string            // access token for the ntfy server; may be empty
-	PushTransport http.RoundTripper // defaults to http.DefaultTransport
-	PushText      bool              // a call in an open room is pushed with its text
-	ClusterID     string            // names the topic for taps if there is no PushToken
-	PushOff       bool              // the node has no PushURL on purpose
-	PushReports   PushReports       // if nil, the node knows no report, and pushes while it leads
+	Push     push.Options
 }
 
 // Limits holds the timeouts that bound how long clients can make the server wait. Zero means the default. Limits on
@@ -91,9 +83,6 @@ func (c Config) withDefaults() Config {
 	if c.Health == nil {
 		c.Health = func() Health { return Health{State: Serving} }
 	}
-	if c.PushReports == nil {
-		c.PushReports = noPushReports{}
-	}
 	if c.Others == nil {
 		c.Others = func(string, string) []string { return nil }
 	}
@@ -111,14 +100,13 @@ type Host struct {
 	Config      // with defaults applied
 	Scheduler   *scheduler.Scheduler
 	RateLimiter *ratelimit.Limiter
+	PushNode    *push.Node
 
 	counts       counters
 	admission    admission.Checker
 	logLimiter   loglimit.Limiter
 	fanout       *fanout.Fanout
 	archiveLocks userLocks
-	pusher       *push.Pusher // nil without PushURL
-	lacksPushURL atomic.Bool  // the node has no PushURL, although phones are subscribed
 }
 
 // New returns a new Host. The Config must be valid.
@@ -126,9 +114,16 @@ func New(c Config) *Host {
 	h := &Host{Config: c.withDefaults(), Scheduler: scheduler.New()}
 	h.RateLimiter = ratelimit.New(h.View)
 	h.fanout = fanout.New(h.View, c.Cluster.Feed(), h.Scheduler)
-	h.pusher = newPusher(h.Config)
-	h.PushReports.Offer(h.PushReport)
+	h.PushNode = push.New(push.Config{
+		Options: h.Push, NodeName: h.NodeName, Leader: h.leader,
+		Cluster: h.Cluster, Feed: h.Cluster.Feed(), Archive: h.Archive, Now: h.Now, Logger: h.Logger.Named("push"),
+	})
 	return h
+}
+
+func (h *Host) leader() (name string, isServing bool) {
+	health := h.Health()
+	return health.Leader, health.State == Serving
 }
 
 // MaxRows is the maximum number of lines in a message. A longer message would push all other messages off the screen.

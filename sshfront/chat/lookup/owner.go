@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
+	"moniker/fsm/room"
 	"moniker/sshfront/text/nick"
 )
 
@@ -56,4 +57,10 @@ func DisplayKey(st *fsm.State, who id.Identity) id.Fingerprint {
 		return ""
 	}
 	return keys[0].Print
+}
+
+// JoinEvent returns the event by which a user joined a room. It is zero if they are not in it.
+func JoinEvent(st *fsm.State, place string, who id.Identity) id.Event {
+	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
+	return m.Since
 }

@@ -114,7 +114,7 @@ func TestIgnoredCallerCannotTell(t *testing.T) {
 
 func TestCallerLearnsWhyUserIsNotAlerted(t *testing.T) {
 	withTeam(t, func(f *fronttest.Fixture) {
-		withPush := fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) { c.PushURL = "https://ntfy.example.org" })
+		withPush := fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) { c.Push.URL = "https://ntfy.example.org" })
 		withoutPush := fronttest.StartServer(f.T, f.Cluster.N1, nil)
 		want := func(server *fronttest.Server, to, note string, isCall bool) {
 			t.Helper()

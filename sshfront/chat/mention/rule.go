@@ -5,11 +5,12 @@
 // all lists. The state's lock is held only to locate the messages of each place. The messages can be searched without
 // the lock, because the history never modifies a slice that it has returned.
 //
-//	rule.go     classifies one message for a user
-//	find.go     loads unread messages from memory and the archive, and finds the mentions
-//	earlier.go  finds the mentions from before the user joined a room
-//	oldest.go   selects the mentions that a list shows
-//	count.go    counts unread messages for room lists
+//	rule.go       classifies one message for a user
+//	addressed.go  finds the names that a text addresses
+//	find.go       loads unread messages from memory and the archive, and finds the mentions
+//	earlier.go    finds the mentions from before the user joined a room
+//	oldest.go     selects the mentions that a list shows
+//	count.go      counts unread messages for room lists
 package mention
 
 import (

@@ -4,7 +4,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/profile"
-	"moniker/sshfront/chat/pushtopic"
+	"moniker/sshfront/chat/calls/pushtopic"
 	"moniker/sshfront/text/lang"
 )
 

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/chat/propose"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/reading"
@@ -86,7 +87,7 @@ func (n navigator) checkCurrentPlace() (open, same bool) {
 	place := n.timeline.Place
 	n.host.View(func(st *fsm.State) {
 		open = n.client.Reads(st, place)
-		same = place == room.Lobby || !chat.JoinEvent(st, place, n.client.Identity()).After(n.timeline.LastShownEvent())
+		same = place == room.Lobby || !lookup.JoinEvent(st, place, n.client.Identity()).After(n.timeline.LastShownEvent())
 	})
 	return open, same
 }

@@ -8,8 +8,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/chat/host"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls"
+	"moniker/sshfront/chat/calls/pushstate"
+	"moniker/sshfront/chat/calls/rollcall"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/text/fsmtime"
 )
@@ -30,7 +31,7 @@ func (b *base) watchOwnCall(accepted chat.Change, message id.Event) {
 	if place == "" {
 		place = room.Conversation(b.client.Identity(), post.Owner)
 	}
-	b.watchCall(resume.Call{Place: place, ID: message}, b.user.Actor().PushState())
+	b.watchCall(resume.Call{Place: place, ID: message}, b.user.Actor().Caller().PushState())
 }
 
 // resumeCallWatches follows the calls that the terminal was following on another node. It may repeat a warning.
@@ -59,16 +60,16 @@ func (b *base) watchCall(ref resume.Call, told pushstate.State) {
 	if call.To != "" {
 		b.tasks.Go(func() {
 			defer end()
-			host.WatchPushes(ctx, actor, told, left, func(pushes pushstate.State) { b.warnOfDirectCall(actor, call, pushes) })
+			actor.Caller().WatchPushes(ctx, told, left, func(pushes pushstate.State) { b.warnOfDirectCall(actor, call, pushes) })
 		})
 		return
 	}
 	b.tasks.Go(func() {
-		host.WatchPushes(ctx, actor, told, left, func(pushstate.State) { b.warnOfRoomCall(actor, call.ID) })
+		actor.Caller().WatchPushes(ctx, told, left, func(pushstate.State) { b.warnOfRoomCall(actor, call.ID) })
 	})
 	b.tasks.Go(func() {
 		defer end()
-		roll, err := host.AwaitRoll(ctx, actor, call.ID, left)
+		roll, err := rollcall.Await(ctx, actor, call.ID, left)
 		if err == nil && len(roll.Answered)+len(roll.Missing) > 0 {
 			b.inbox.post(func() { b.showRoll(roll) })
 		}
@@ -77,19 +78,19 @@ func (b *base) watchCall(ref resume.Call, told pushstate.State) {
 
 // warnOfRoomCall prints the roll, unless all have answered, or the caller has deleted the call or left the room.
 func (b *base) warnOfRoomCall(actor chat.Actor, call id.Event) {
-	if roll, err := actor.Roll(call); err == nil && len(roll.Missing) > 0 {
+	if roll, err := rollcall.Find(actor, call); err == nil && len(roll.Missing) > 0 {
 		b.inbox.post(func() { b.showRoll(roll) })
 	}
 }
 
 // warnOfDirectCall prints a warning, unless the recipient has answered.
 func (b *base) warnOfDirectCall(actor chat.Actor, call history.Message, pushes pushstate.State) {
-	if warning := actor.DirectCallWarning(call, pushes); warning != "" {
+	if warning := actor.Caller().DirectCallWarning(call, pushes); warning != "" {
 		b.inbox.post(func() { b.screen.ShowResponse(warning) })
 	}
 }
 
-func (b *base) showRoll(roll chat.Roll) {
+func (b *base) showRoll(roll calls.Roll) {
 	b.timeline.CatchUp() // The last answer must appear above the roll.
 	b.screen.ShowResponse(roll.Text(b.screen.Prefs.Lang, b.screen.FormatTime))
 }

@@ -18,12 +18,12 @@ var untranslated = map[string]string{
 		sshfront.dropOverBudget sshfront.drop exec.errStopping exec.runAdmin exec.end host.RecordClaim host.EndReason delivery.ErrAccessDenied
 		host.Apply admission.LogReason host.LogTurnedAway host.turnedAwayForPersonsKey host.WrongCode
 		cmdsession.End cmdsession.Open cmdsession.Keep terminal/session/phase.go session.handleResult
-		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend chat/tap`,
+		session.endForFailover session.reconcileSeat session.promptForCode session.switchIdentity session.suspend chat/calls/tap`,
 	"sent before the client's language is known": "limit/gate handshake.go refuse.go sshfront.acceptChannel",
 	"read by programs": `bot bot/client reconnect bot/examples/irc bot/examples/remind slash.OfferRefusal host.NoMajority
 		chat/record/event.go exec.eventCutOff exec.printNotice exec.formatTimeAndText exec.markEdit exec.who exec.rooms
 		terminal/resume/decode.go resume.requestResume resume.readFrame resume.In push.Do`,
-	"for operators and programmers": `config.go host.Validate host.PushReport chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.readUTF8
+	"for operators and programmers": `config.go host.Validate push.Report chathistory.errMemoryOnly chat.nonMemberAuditFunc chat.Invite plain.readUTF8
 		plain.UnreadableSecret text/nick/makehan.go
 		chat/pubkey/authorityline.go chat/pubkey/keytype.go chat/pubkey/named.go chat/pubkey/pair.go chat/pubkey/parse.go chat/pubkey/pubkey.go`,
 	"the command line of moniker is English":   "chat.Command chat.readLine",

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/fronttest"
 )
 

@@ -11,8 +11,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/chat/pushstate"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -37,7 +37,7 @@ func (n *night) OfVoters() map[string]pushstate.Report {
 }
 
 func (n *night) configure(c *sshfront.Config) {
-	c.PushReports = n
+	c.Push.Reports = n
 	c.Health = func() host.Health { return host.Health{State: host.Serving, Leader: "n2"} }
 }
 

@@ -7,7 +7,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"

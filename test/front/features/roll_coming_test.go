@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )

@@ -6,7 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// acceptingNtfy accepts every request, so that a test which sets PushURL never reaches the network.
+// acceptingNtfy accepts every request, so that a test which sets Push.URL never reaches the network.
 type acceptingNtfy struct{}
 
 func (acceptingNtfy) RoundTrip(*http.Request) (*http.Response, error) {

@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/bot"
+	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
@@ -59,7 +60,7 @@ func StartServerOnListener(t testing.TB, ln net.Listener, node *fakecluster.Node
 		name = "n2"
 	}
 	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: host.Config{
-		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime, PushTransport: acceptingNtfy{},
+		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime, Push: push.Options{Transport: acceptingNtfy{}},
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}
 	if configure != nil {

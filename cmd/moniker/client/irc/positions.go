@@ -6,7 +6,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
-	"moniker/sshfront/chat/push"
+	"moniker/sshfront/chat/calls/push"
 )
 
 // readPosition is the read position in a place, as last reported by a node.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
 )
 
 const (
@@ -86,4 +86,4 @@ func escapeCallWords(text string) string {
 	return out.String() + text[from:]
 }
 
-func findCallWords(text string) []int { return chat.FindCallWords(text[:min(len(text), maxScanned)]) }
+func findCallWords(text string) []int { return calls.FindCallWords(text[:min(len(text), maxScanned)]) }

@@ -13,6 +13,7 @@ import (
 
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -39,7 +40,7 @@ type roomChooser struct {
 	rooms  []string
 	others []string // the rooms apart from the first
 
-	wanted  chan struct{} // asks run for a query
+	wanted  wakeup.Signal // asks run for a query
 	stopped chan struct{} // closed when run has returned
 	turn    chan struct{} // admits one post with an unknown channel at a time, in arrival order
 
@@ -54,7 +55,7 @@ func newRoomChooser(c Client, rooms []string) *roomChooser {
 		client:     c,
 		rooms:      rooms,
 		others:     slices.DeleteFunc(slices.Clone(rooms), func(room string) bool { return room == rooms[0] }),
-		wanted:     make(chan struct{}, 1),
+		wanted:     wakeup.NewSignal(),
 		stopped:    make(chan struct{}),
 		turn:       make(chan struct{}, 1),
 		nextAnswer: make(chan struct{}),
@@ -133,7 +134,7 @@ func (c *roomChooser) route(channel string, enqueue func(room string)) error {
 // requestQuery returns a channel that is closed when a new query is answered, and the time after which a post uses the
 // last answer instead. Concurrent calls share a query, so that a storm of posts does not exhaust the bot's rate limit.
 func (c *roomChooser) requestQuery() (answered <-chan struct{}, deadline time.Time) {
-	defer raise(c.wanted)
+	defer c.wanted.Raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nextAnswer, cmp.Or(c.askedAt, time.Now()).Add(queryTimeout)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -67,7 +68,7 @@ type message struct {
 // queue holds the posts for one room. Any goroutine may add a post and wait for its result. A single worker fetches
 // messages, and must report each message's result before it fetches the next.
 type queue struct {
-	added chan struct{} // wakes the worker
+	added wakeup.Signal // wakes the worker
 
 	mu           sync.Mutex
 	posts        []*post
@@ -84,11 +85,11 @@ type queue struct {
 	noticeCount int   // number of refused posts that the queued notice reports
 }
 
-func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
+func newQueue() *queue { return &queue{added: wakeup.NewSignal()} }
 
 // add queues a post, or returns errFull or errStopped. For a retry, it returns the existing post.
 func (q *queue) add(c content) (_ *post, isRetry bool, _ error) {
-	defer raise(q.added)
+	defer q.added.Raise()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
@@ -130,14 +131,6 @@ func (q *queue) expectRetry(p *post) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	p.expectsRetry = true
-}
-
-// raise wakes the goroutine that waits for a signal, which is a channel with room for one value.
-func raise(signal chan<- struct{}) {
-	select {
-	case signal <- struct{}{}:
-	default:
-	}
 }
 
 func (q *queue) insertLocked(at int, c content) *post {
@@ -230,7 +223,7 @@ func (q *queue) countRefusal() {
 
 // addRefusalNotice queues a notice for the room if any refused posts have not been reported yet.
 func (q *queue) addRefusalNotice() {
-	defer raise(q.added)
+	defer q.added.Raise()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.addRefusalNoticeLocked()

@@ -11,10 +11,11 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/chat/calls/push"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/fanout"
 	"moniker/sshfront/chat/host"
 	"moniker/sshfront/chat/propose"
-	"moniker/sshfront/chat/pushstate"
 )
 
 // Health returns the health of a node, for host.Config.
@@ -32,8 +33,8 @@ func PushReport(r cluster.PushReport) pushstate.Report {
 	return pushstate.Report{State: pushstate.State(r.State), Cause: r.Cause, TapFailure: r.TapFailure, ClosedTopic: r.ClosedTopic}
 }
 
-// PushReports returns a node as a host.PushReports.
-func PushReports(n *cluster.Node) host.PushReports { return pushReportsAdapter{n} }
+// PushReports returns a node as a push.Reports.
+func PushReports(n *cluster.Node) push.Reports { return pushReportsAdapter{n} }
 
 type pushReportsAdapter struct{ node *cluster.Node }
 

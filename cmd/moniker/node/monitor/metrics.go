@@ -7,7 +7,7 @@ import (
 	"moniker/cmd/moniker/node/resources"
 	"moniker/fsm"
 	"moniker/sshfront"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 )
 
 // AddNodeMetrics registers the metrics of a node, its archive and its data directory.

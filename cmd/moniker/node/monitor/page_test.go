@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/memlog"
 )
 

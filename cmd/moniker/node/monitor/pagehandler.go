@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"moniker/sshfront/chat/pushstate"
+	"moniker/sshfront/chat/calls/pushstate"
 )
 
 // pageCacheTTL is how long a rendered page is reused, so that the rendering cost does not grow with the number of

@@ -24,7 +24,7 @@ func TestPushMatchesGoldenScreens(t *testing.T) {
 			w := fakecluster.New(t)
 			w.Set(setting.RegistrationAuto, 0)
 			withPush := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
-				c.PushURL = "https://ntfy.example.org"
+				c.Push.URL = "https://ntfy.example.org"
 			})
 			logIn := func(h *fronttest.Server, lines ...string) *fronttest.User {
 				u := h.OpenShell(h.Dial("bob", "bob"), true, width, height)
@@ -56,7 +56,7 @@ func TestChangeOfPushServerMatchesGoldenScreen(t *testing.T) {
 		before := startTeamServer(t)
 		enter(logInAsPerson(before, "bob", width, height), "/set push text", "/quit")
 		after := fronttest.StartServer(t, before.Cluster.N2, func(c *sshfront.Config) {
-			c.PushURL = "https://push.example.org"
+			c.Push.URL = "https://push.example.org"
 		})
 		alice := logInAsPerson(after, "alice", width, height)
 		enter(alice, "@all the database is down")

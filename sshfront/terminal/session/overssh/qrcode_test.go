@@ -25,7 +25,7 @@ func startTeamServer(t *testing.T) *fronttest.Server {
 		w.MustApply(w.N1.Inc, c)
 	}
 	return fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
-		c.PushURL = "https://ntfy.example.org"
+		c.Push.URL = "https://ntfy.example.org"
 	})
 }
 

@@ -1,0 +1,146 @@
+package rollcall
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/calls"
+	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/record"
+	"moniker/sshfront/text/lang"
+)
+
+const (
+	maxSearchWork = 32 << 20 // limits the messages that are searched for a call, in bytes as counted by Message.Cost
+
+	// ownCallAge is how long the asker's own call takes precedence over newer calls.
+	ownCallAge = id.Hour
+
+	// personCallAge is how long a person's call takes precedence over newer calls of bots, if a person asks. A storm of
+	// alerts would otherwise hide it at once.
+	personCallAge = 15 * id.Minute
+)
+
+// Find returns the roll of a call in the actor's room. If callID is zero, it takes the actor's newest call of the last
+// hour, or else the room's newest call. If a person asks, a recent call of a person precedes newer calls of bots.
+func Find(a chat.Actor, callID id.Event) (calls.Roll, error) {
+	if err := checkMayAsk(a); err != nil {
+		return calls.Roll{}, err
+	}
+	call, err := findCall(a, callID)
+	if err != nil {
+		return calls.Roll{}, err
+	}
+	return a.Caller().Roll(call), nil
+}
+
+// FindInAnyRoom returns the roll for an actor who has named no room. It takes the first call that exists of these: the
+// actor's newest call of the last hour, the call that Find takes in the actor's room, and the actor's last call.
+func FindInAnyRoom(a chat.Actor) (calls.Roll, error) {
+	rooms := fsm.Query(a.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().OfUser(a.Who)) })
+	rooms = slices.DeleteFunc(rooms, func(name string) bool {
+		there := a.WithPlace(name)
+		return !wasEverCalled(there) || checkMayAsk(there) != nil
+	})
+	own := ownCallsIn(a, rooms...)
+	if call, _ := findNewest(a, noOlderThan(a, ownCallAge, own)); call != nil {
+		return a.WithPlace(call.Place).Caller().Roll(call.Message), nil
+	}
+	roll, err := Find(a, id.Event{})
+	if err == nil {
+		return roll, nil
+	}
+	if call, _ := findNewest(a, own); call != nil {
+		return a.WithPlace(call.Place).Caller().Roll(call.Message), nil
+	}
+	return calls.Roll{}, err
+}
+
+// findCall returns the call that Find describes for an ID.
+func findCall(a chat.Actor, callID id.Event) (history.Message, error) {
+	if callID.IsZero() {
+		return chooseCall(a)
+	}
+	switch rows, missing := readerWithIgnored(a).Get(chathistory.Ref{Place: a.Place, ID: callID}); {
+	case missing.Unavailable != nil:
+		return history.Message{}, notThere(missing.ExplainUnavailable())
+	case len(rows) == 0, rows[0].Deleted():
+		return history.Message{}, notThere(lang.New("%s has no message with that ID.", a.Place))
+	case !rows[0].Call:
+		return history.Message{}, notThere(lang.New("That message called nobody, so it has no roll call."))
+	default:
+		return rows[0].Message, nil
+	}
+}
+
+// chooseCall returns the newest call in the actor's room, unless a recent call takes precedence.
+func chooseCall(a chat.Actor) (history.Message, error) {
+	noCall := notThere(lang.New("No call was found in %s.", a.Place))
+	noCall.Hint = lang.New("For a call in another room: /rollcall #ROOM")
+	if !wasEverCalled(a) {
+		return history.Message{}, noCall
+	}
+	all := chathistory.Query{Places: chathistory.FullHistorySpans(a.Place), Match: isCall}
+	queries := []chathistory.Query{noOlderThan(a, ownCallAge, ownCallsIn(a, a.Place))}
+	if a.Kind.IsPerson() {
+		ofPeople := noOlderThan(a, personCallAge, all)
+		ofPeople.Filter = func(row *archival.Row) bool {
+			return fsm.Query(a.View, func(st *fsm.State) bool { return !record.CountsAsBot(st, row.From) })
+		}
+		queries = append(queries, ofPeople)
+	}
+	for _, q := range append(queries, all) {
+		switch call, missing := findNewest(a, q); {
+		case call != nil:
+			return call.Message, nil
+		case missing.Unavailable != nil:
+			noCall = notThere(missing.ExplainUnavailable())
+		}
+	}
+	return history.Message{}, noCall
+}
+
+// wasEverCalled reports whether the actor's room has had a call. It saves reading the whole history of other rooms.
+func wasEverCalled(a chat.Actor) bool {
+	called := a.RoomProperties().Called
+	return called.ByPerson != 0 || called.ByBot != 0
+}
+
+func isCall(row *archival.Row) bool { return row.Call && !row.Deleted() }
+
+func ownCallsIn(a chat.Actor, rooms ...string) chathistory.Query {
+	return chathistory.Query{
+		Places: chathistory.FullHistorySpans(rooms...),
+		Match:  func(row *archival.Row) bool { return row.From == a.Who && isCall(row) },
+	}
+}
+
+func noOlderThan(a chat.Actor, age id.Duration, q chathistory.Query) chathistory.Query {
+	q.Since = fsm.Query(a.View, (*fsm.State).Clock) - id.Wall(age) + 1
+	return q
+}
+
+// findNewest returns the newest message of a query, or nil.
+func findNewest(a chat.Actor, q chathistory.Query) (*archival.Row, chathistory.Missing) {
+	rows, missing := readerWithIgnored(a).Open(q).Next(chathistory.Budget{Rows: 1, Work: maxSearchWork})
+	if len(rows) == 0 {
+		return nil, missing
+	}
+	return &rows[0], missing
+}
+
+// readerWithIgnored returns a history reader that also finds the calls of users whom the actor ignores.
+func readerWithIgnored(a chat.Actor) chathistory.Reader {
+	reader := a.HistoryReader()
+	reader.Ignored = true
+	return reader
+}
+
+// notThere returns the refusal for a roll that does not exist.
+func notThere(reason *lang.Phrase) *chat.Refusal {
+	return &chat.Refusal{Code: fsm.NotThere, Phrase: reason}
+}
