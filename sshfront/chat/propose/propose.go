@@ -1,11 +1,14 @@
 // Package propose says what can become of a proposed command, and whether to propose it again.
 //
-// A proposal ends with the state machine's answer, or with an error. Each interface then acts in its own way, because
-// they promise different things:
+// A proposal ends with the state machine's answer, or with an error. Each interface then has a loop of its own,
+// because they promise different things:
 //
-//   - A terminal never retries. It returns the line to its user, whose audience may have changed.
-//   - A bot's connection retries an idempotent request without a time limit, and delivers events meanwhile.
-//   - An exec command blocks, and retries for at most Timeout. Its exit status says whether the outcome is known.
+//   - A terminal returns an unsent message to its user, whose audience may have changed, and reports an unknown outcome.
+//     Under `moniker chat` the line stays queued, and is sent again here or on the next node.
+//   - A bot's connection plans the request again, without a time limit, and delivers events meanwhile. After an unknown
+//     outcome it repeats only an idempotent request.
+//   - An exec command blocks, and proposes the same change again for at most Timeout. Its exit status says whether the
+//     outcome is known.
 package propose
 
 import (

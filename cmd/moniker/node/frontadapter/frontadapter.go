@@ -66,7 +66,7 @@ func (c clusterAdapter) Open(identity id.Identity, key id.Fingerprint, wake func
 
 func (c clusterAdapter) Propose(ctx context.Context, command fsm.Command) (fsm.Answer, error) {
 	a, err := c.Node.Propose(ctx, command)
-	return a, toHostError(err)
+	return a, toProposalError(err)
 }
 
 func (c clusterAdapter) Feed() fanout.Feed { return c.Node.Feed() }
@@ -75,22 +75,22 @@ type seatAdapter struct{ *cluster.Seat }
 
 func (s seatAdapter) Claim(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
 	a, err := s.Seat.Claim(ctx, n)
-	return a, toHostError(err)
+	return a, toProposalError(err)
 }
 
 func (s seatAdapter) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
-	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toHostError(err)) })
+	s.Seat.Do(build, func(a fsm.Answer, err error) { done(a, toProposalError(err)) })
 }
 
 func (s seatAdapter) Leave(ctx context.Context, how fsm.EndReason) (fsm.Answer, error) {
 	a, err := s.Seat.Leave(ctx, how)
-	return a, toHostError(err)
+	return a, toProposalError(err)
 }
 
 func (s seatAdapter) Holds() host.Holding { return host.Holding(s.Seat.Holds()) }
 
-// toHostError translates an error from package cluster into one of the errors that package host defines.
-func toHostError(err error) error {
+// toProposalError translates an error from package cluster into one of the errors that package propose defines.
+func toProposalError(err error) error {
 	switch {
 	case err == nil:
 		return nil

@@ -10,7 +10,7 @@ import (
 
 func TestSessionErrorPreservesRejectionReason(t *testing.T) {
 	for from, want := range map[error]error{cluster.ErrBusy: propose.ErrBusy, cluster.ErrDiskFull: propose.ErrDiskFull} {
-		if got := toHostError(from); !errors.Is(got, want) || !errors.Is(got, propose.ErrUnsent) {
+		if got := toProposalError(from); !errors.Is(got, want) || !errors.Is(got, propose.ErrUnsent) {
 			t.Errorf("%v becomes %v", from, got)
 		}
 	}
