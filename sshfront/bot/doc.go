@@ -33,8 +33,8 @@
 // # Adding a request
 //
 // The request "command" runs any slash command. Add a request only if programs need fields or errors that they can
-// compare. It needs an entry in kinds.go, an object in schema.json, its fields in package client, and a row in
-// fronttest.Interfaces. A request that acts in a room has its row in chatActions instead, which is in
+// compare. It needs an entry in kinds.go, an object in schema.json, its fields in package client, and an entry in
+// fronttest.Interfaces. A request that acts in a room has its entry in chatActions instead, which is in
 // test/front/rules/actions_test.go. These tests fail until all four agree:
 //
 //	go test ./sshfront/bot/... ./test/front/rules -run 'Schema|InterfaceTable'

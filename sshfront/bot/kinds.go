@@ -17,8 +17,8 @@ type requestKind struct {
 	run    func(*requestJob) (requestPlan, error) // handler that plans the request or returns a refusal; called again if the cluster did not respond
 }
 
-// requestKinds returns all request types. When you add a type, also describe it in schema.json, and add a row to the
-// table fronttest.Interfaces.
+// requestKinds returns all request types. When you add a type, also describe it in schema.json, and add an entry to
+// the table fronttest.Interfaces.
 func requestKinds() []requestKind {
 	const (
 		inPlace = "room to to_owner "

@@ -14,9 +14,9 @@ import (
 	"moniker/sshfront/chat/record"
 )
 
-// pageRows is the maximum number of rooms or users in a response. It also bounds how many rooms or users are read
+// pageItems is the maximum number of rooms or users in a response. It also bounds how many rooms or users are read
 // while the state's lock is held.
-const pageRows = 500
+const pageItems = 500
 
 // placeInfo describes a room or a conversation in a response.
 type placeInfo struct {
@@ -43,12 +43,12 @@ type placeInfo struct {
 
 // paginate returns one page of a sorted list, and the key of the next page. It starts after the key given in the page
 // argument.
-func paginate[T any](all []T, page string, key func(T) string) (rows []T, next string) {
-	rows = slices.DeleteFunc(all, func(row T) bool { return key(row) <= page })
-	if len(rows) <= pageRows {
-		return rows, ""
+func paginate[T any](all []T, page string, key func(T) string) (items []T, next string) {
+	items = slices.DeleteFunc(all, func(item T) bool { return key(item) <= page })
+	if len(items) <= pageItems {
+		return items, ""
 	}
-	return rows[:pageRows], key(rows[pageRows-1])
+	return items[:pageItems], key(items[pageItems-1])
 }
 
 // listPlaces responds with one page of the sorted places, including the user's read positions and unread counts.
@@ -97,8 +97,8 @@ func (j *requestJob) listRooms() (requestPlan, error) {
 			continue
 		}
 		all = append(all, placeInfo{
-			name: r.Row.Name, Room: &r.Room, Made: record.Time(r.Row.Wall), TopicNick: r.Row.Topic.Nick, TopicTime: record.Time(r.Row.Topic.Wall),
-			Slow: r.Row.Slow.Milliseconds(), Registered: r.Registered, Invited: r.Invited,
+			name: r.Properties.Name, Room: &r.Room, Made: record.Time(r.Properties.Wall), TopicNick: r.Properties.Topic.Nick, TopicTime: record.Time(r.Properties.Topic.Wall),
+			Slow: r.Properties.Slow.Milliseconds(), Registered: r.Registered, Invited: r.Invited,
 		})
 	}
 	return j.listPlaces(all), nil

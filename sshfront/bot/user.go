@@ -98,8 +98,8 @@ func (j *requestJob) runSlashCommand() (requestPlan, error) {
 		return j.testPush()
 	case out.Raw != nil:
 		out.Shown = []chathistory.Said{{Place: c.Place, Message: *out.Raw}}
-		if row, found := j.user.Client().HistoryReader().Find("", out.Raw.ID); found { // An ID may name a message of another place.
-			out.Shown[0].Place = row.Place
+		if m, found := j.user.Client().HistoryReader().Find("", out.Raw.ID); found { // An ID may name a message of another place.
+			out.Shown[0].Place = m.Place
 		}
 	}
 	return j.planFromOutcome(line, out), nil

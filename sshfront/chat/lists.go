@@ -34,9 +34,9 @@ func (a Actor) Users(names []lookup.Nick) []ListedUser {
 				continue
 			}
 			u := ListedUser{User: record.OfNick(st, n), Operator: isOperator(n.Owner)}
-			for _, session := range st.Lease().Connections(n.Live) {
-				row, _ := st.Lease().Session(session)
-				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(row.Since))
+			for _, sid := range st.Lease().Connections(n.Live) {
+				session, _ := st.Lease().Session(sid)
+				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(session.Since))
 			}
 			all = append(all, u)
 		}
@@ -83,7 +83,7 @@ func (a Actor) RemainingNickQuota() (spare int) {
 // ListedRoom is an entry in the list of rooms that the actor can see.
 type ListedRoom struct {
 	record.Room
-	Row        room.Room
+	Properties room.Room
 	Registered bool // the room is limited to registered users
 	Invited    bool // the actor is invited to the room
 }
@@ -111,8 +111,8 @@ func (a Actor) RoomsByName(names []string) (all []ListedRoom) {
 				continue
 			}
 			listed.Connected = connected[name]
-			row, _ := st.Rooms().Room(name)
-			all = append(all, ListedRoom{Room: listed, Row: row, Registered: st.Rooms().Registered(name), Invited: invited})
+			properties, _ := st.Rooms().Room(name)
+			all = append(all, ListedRoom{Room: listed, Properties: properties, Registered: st.Rooms().Registered(name), Invited: invited})
 		}
 	})
 	return all

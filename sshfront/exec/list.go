@@ -157,7 +157,7 @@ func (c command) rooms() int {
 		if r.ReadOnly {
 			you += ", read-only"
 		}
-		rows = append(rows, []string{r.Row.Name, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
+		rows = append(rows, []string{r.Properties.Name, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
 	}
 	return c.printTable([]render.Column{
 		{Title: "ROOM"}, {Title: "YOU"}, {Title: "PEOPLE", Right: true}, {Title: "CONNECTED", Right: true}, {Title: "TOPIC", Cut: true},

@@ -49,7 +49,7 @@
 // so that the bot still gets its lines. A command that takes private text must not yield. Users then call the bot's
 // command as /NAME@BOT, so say that in the changelog.
 //
-// A command for `ssh HOST` belongs in sshfront/exec instead, and needs a row in fronttest.Interfaces.
+// A command for `ssh HOST` belongs in sshfront/exec instead, and needs an entry in fronttest.Interfaces.
 //
 // # Special cases
 //

@@ -160,15 +160,15 @@ func showHistory(c Call) Outcome {
 	}
 	first := b.next.IsZero()
 	cursor := c.HistoryReader().Open(q.From(b.next))
-	rows, missing := cursor.Next(chathistory.Budget{Rows: int(min(b.pageSize, maxHistory)), Bytes: historyBytes})
+	messages, missing := cursor.Next(chathistory.Budget{Rows: int(min(b.pageSize, maxHistory)), Bytes: historyBytes})
 	if !q.Forward {
-		slices.Reverse(rows)
+		slices.Reverse(messages)
 	}
 	b.next = cursor.Position()
 	missing = b.gapsToReport(c, missing, first)
-	out := Outcome{Shown: chathistory.MessagesWithPlaces(rows), Bookmark: &b}
+	out := Outcome{Shown: chathistory.MessagesWithPlaces(messages), Bookmark: &b}
 	var lines []string
-	for _, line := range []*lang.Phrase{firstPageNotice(c, first), newSearchUser(c).ExplainMissingMessages(missing), b.pageFooter(c, len(rows), missing, first)} {
+	for _, line := range []*lang.Phrase{firstPageNotice(c, first), newSearchUser(c).ExplainMissingMessages(missing), b.pageFooter(c, len(messages), missing, first)} {
 		if line != nil {
 			lines = append(lines, line.In(c.Lang))
 		}

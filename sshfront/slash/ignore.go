@@ -91,8 +91,8 @@ func completeIgnoredNick(c Call, before, word string) []string {
 }
 
 // WithoutDeleted returns the messages with most tombstones of deleted messages omitted. It retains at most one
-// tombstone per author, and never two in a row. Readers can then see that messages were deleted, but tombstones do
-// not fill the screen.
+// tombstone per author, and never two adjacent ones. Readers can then see that messages were deleted, but tombstones
+// do not fill the screen.
 func WithoutDeleted(all []history.Message) []history.Message {
 	if !slices.ContainsFunc(all, history.Message.Deleted) {
 		return all

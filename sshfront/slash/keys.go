@@ -71,7 +71,7 @@ func userKeys(c Call) (all []userKey) {
 				own.certificates = c.Lang.Text("certificates for %s from %s", principal, issuer)
 			}
 			for _, sid := range st.Lease().SessionsOf(c.Who) {
-				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
+				if session, _ := st.Lease().Session(sid); session.Print() != k.Print {
 					continue
 				}
 				if node := st.NodeName(sid.Incarnation); !slices.Contains(own.nodes, node) {

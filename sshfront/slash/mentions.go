@@ -150,18 +150,18 @@ func placesToSearch(c Call, st *fsm.State) []mention.Place {
 func findOlderMentions(r chathistory.Reader, rule *mention.Rule, places []mention.Place, b *Bookmark) (found mentionResults) {
 	q := rule.Query(places)
 	q.Forward, q.Before = false, b.next
-	q.Match = func(row *archival.Row) bool {
-		_, shown := slices.BinarySearchFunc(b.shown, row.ID, id.Event.Compare)
+	q.Match = func(m *archival.Row) bool {
+		_, shown := slices.BinarySearchFunc(b.shown, m.ID, id.Event.Compare)
 		return !shown
 	}
 	cursor := r.Open(q)
-	rows, missing := cursor.Next(chathistory.Budget{Rows: int(b.pageSize), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
+	messages, missing := cursor.Next(chathistory.Budget{Rows: int(b.pageSize), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
 	var unread []archival.Span
 	for _, p := range places {
 		unread = append(unread, archival.Span{Place: p.Name, After: p.Read})
 	}
-	for _, row := range slices.Backward(rows) {
-		found.hits = append(found.hits, mention.Hit{Place: row.Place, Message: row.Message})
+	for _, m := range slices.Backward(messages) {
+		found.hits = append(found.hits, mention.Hit{Place: m.Place, Message: m.Message})
 	}
 	b.next = cursor.Position()
 	found.shown, found.unsearchedBefore = found.hits, b.next

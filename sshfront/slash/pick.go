@@ -80,13 +80,13 @@ func loadSearchHit(c Call, n int) (chathistory.Said, error) {
 // loadMessage returns a message of any age from any of the user's places. For a deleted message, it returns the place
 // and an error.
 func loadMessage(c Call, at id.Event) (chathistory.Said, error) {
-	rows, missing := c.HistoryReader().Get(chathistory.Ref{ID: at})
+	found, missing := c.HistoryReader().Get(chathistory.Ref{ID: at})
 	if missing.Unavailable != nil {
 		return chathistory.Said{}, missing.ExplainUnavailable()
 	}
 	var m chathistory.Said
-	if len(rows) > 0 {
-		m = chathistory.MessagesWithPlaces(rows)[0]
+	if len(found) > 0 {
+		m = chathistory.MessagesWithPlaces(found)[0]
 	}
 	if m.Deleted() {
 		return m, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")

@@ -47,14 +47,14 @@ func roomTable(c Call, list []chat.ListedRoom) string {
 	for _, r := range list {
 		you := "-"
 		switch {
-		case r.Row.Name == c.Place:
+		case r.Properties.Name == c.Place:
 			you = c.Lang.Text("here")
 		case r.Joined:
 			you = c.Lang.Text("in")
 		case r.Invited:
 			you = c.Lang.Text("invited")
 		}
-		if level := own.Notify(r.Row.Name); level != profile.NotifyAll {
+		if level := own.Notify(r.Properties.Name); level != profile.NotifyAll {
 			you += c.listSeparator() + "/notify " + level.String()
 		}
 		if r.Private {
@@ -64,10 +64,10 @@ func roomTable(c Call, list []chat.ListedRoom) string {
 			you += c.listSeparator() + c.Lang.Text("read-only")
 		}
 		key := ""
-		if number := slices.Index(keys, r.Row.Name) + 1; number > 0 {
+		if number := slices.Index(keys, r.Properties.Name) + 1; number > 0 {
 			key = "Alt-" + texts.FormatCount(number)
 		}
-		rows = append(rows, []string{r.Row.Name, you, texts.FormatCount(r.Members), texts.FormatCount(r.Connected), unread[r.Row.Name].String(), key, r.Topic})
+		rows = append(rows, []string{r.Properties.Name, you, texts.FormatCount(r.Members), texts.FormatCount(r.Connected), unread[r.Properties.Name].String(), key, r.Topic})
 	}
 	if c.Kind.IsTerminal() && c.Unanswered != nil {
 		rows = append(rows, conversationRows(c)...)

@@ -283,9 +283,9 @@ func (n *whoisInfo) loadFromState(c Call, st *fsm.State) {
 	n.keyCount = len(st.Keys().OfUser(n.Owner))
 	n.bot, _ = st.Bots().Get(n.Owner)
 	for _, sid := range st.Lease().Connections(n.Live) {
-		row, _ := st.Lease().Session(sid)
+		session, _ := st.Lease().Session(sid)
 		inc, _ := st.Lease().Incarnation(sid.Incarnation)
-		n.sessions = append(n.sessions, sessionInfo{st.NodeName(sid.Incarnation), row.Since, row.Wall, overdueRenewalAge(st, inc, renewalSlack)})
+		n.sessions = append(n.sessions, sessionInfo{st.NodeName(sid.Incarnation), session.Since, session.Wall, overdueRenewalAge(st, inc, renewalSlack)})
 	}
 	slices.SortStableFunc(n.sessions, func(a, b sessionInfo) int { return cmp.Compare(b.since, a.since) })
 }

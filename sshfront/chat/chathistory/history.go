@@ -139,8 +139,8 @@ func Messages(rows []archival.Row) []history.Message {
 func (r Reader) readable(st *fsm.State, place string) (archival.Span, bool) {
 	span, may := st.Readable(r.Who, place)
 	if !may && r.OpenRooms {
-		row, exists := st.Rooms().Room(place)
-		may = exists && !row.Private
+		properties, exists := st.Rooms().Room(place)
+		may = exists && !properties.Private
 	}
 	return span, may
 }

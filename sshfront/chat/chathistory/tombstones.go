@@ -7,8 +7,8 @@ import (
 )
 
 // TombstoneFilter hides most tombstones of deleted messages. It shows at most one tombstone per author, and never two
-// in a row. Users can then see that messages were deleted, but tombstones do not fill their screen. The zero value is
-// ready to use.
+// adjacent ones. Users can then see that messages were deleted, but tombstones do not fill their screen. The zero value
+// is ready to use.
 type TombstoneFilter struct {
 	authors     map[id.Identity]bool
 	prevDeleted bool // the previous message was a tombstone

@@ -48,11 +48,11 @@ type membershipRecord struct {
 
 // newUserRecord copies the data that the state holds about a user. It returns false if the user is unknown.
 func newUserRecord(s *fsm.State, who id.Identity) (userRecord, bool) {
-	row, known := s.Users().Get(who)
+	user, known := s.Users().Get(who)
 	own := s.Profiles().OfUser(who)
 	away, _ := s.Away(who)
 	p := userRecord{
-		Event: "person", Owner: who, Nick: row.Nick, Seen: record.Time(row.LastSeenWall), Away: away.Text,
+		Event: "person", Owner: who, Nick: user.Nick, Seen: record.Time(user.LastSeenWall), Away: away.Text,
 		Addresses: s.Origins().OfUser(who).Addresses(), Preferences: map[profile.Name]string{}, Ignores: own.Ignores,
 	}
 	_, p.Bot = s.Bots().Get(who)

@@ -137,14 +137,14 @@ func In(text string) []Code {
 	}
 	words := strings.FieldsFunc(text, isNotAlphanumeric)
 	for i := range words {
-		row := ""
+		joined := ""
 		for _, w := range words[i:] {
-			if len(w)%groupSize != 0 || len(row)+len(w) > Symbols {
+			if len(w)%groupSize != 0 || len(joined)+len(w) > Symbols {
 				break
 			}
-			row += w
+			joined += w
 		}
-		add(row)
+		add(joined)
 	}
 	found := append(mixed, letters...)
 	return found[:min(len(found), maxCandidates)]

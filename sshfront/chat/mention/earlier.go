@@ -25,9 +25,9 @@ func (r *Rule) FindEarlier(reader chathistory.Reader, name string) Earlier {
 		return m
 	})
 	q := chathistory.Query{Places: chathistory.FullHistorySpans(name), Before: member.Since, Filter: chathistory.CollapseTombstones()}
-	rows, missing := reader.Open(q).Next(chathistory.Budget{Rows: maxEarlier})
+	messages, missing := reader.Open(q).Next(chathistory.Budget{Rows: maxEarlier})
 	withoutKeywords := *r
 	withoutKeywords.search.Keywords = ""
-	hits := withoutKeywords.Find([]Place{{Name: name, Read: member.Since, Messages: chathistory.Messages(rows)}})
-	return Earlier{Hits: hits, Searched: len(rows), Err: missing.Unavailable}
+	hits := withoutKeywords.Find([]Place{{Name: name, Read: member.Since, Messages: chathistory.Messages(messages)}})
+	return Earlier{Hits: hits, Searched: len(messages), Err: missing.Unavailable}
 }

@@ -16,11 +16,11 @@ import (
 
 // These constants limit one call of LoadOlder. Work is measured in bytes, as counted by Message.Cost.
 const (
-	maxWork   = 2 << 20
-	queryWork = 16 << 10 // fixed cost of an archive query, in addition to its rows
-	maxTime   = 2 * time.Second
-	pageRows  = 500
-	pageBytes = 64 << 10
+	maxWork      = 2 << 20
+	queryWork    = 16 << 10 // fixed cost of an archive query, in addition to its messages
+	maxTime      = 2 * time.Second
+	pageMessages = 500
+	pageBytes    = 64 << 10
 )
 
 // Place holds the messages of a room or conversation that follow a given event. The older messages may not be loaded
@@ -102,15 +102,15 @@ func LoadOlder(r chathistory.Reader, places []Place) (missing chathistory.Missin
 			q.Places, byName[p.Name] = append(q.Places, p.span()), p
 		}
 		cursor := r.Open(q)
-		rows, missed := cursor.Next(chathistory.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
+		messages, missed := cursor.Next(chathistory.Budget{Rows: pageMessages, Bytes: pageBytes, Pages: 1})
 		if missed.Unavailable != nil {
 			missing.Unavailable = missed.Unavailable
 			break
 		}
 		work += queryWork
-		for _, row := range rows {
-			p := byName[row.Place]
-			older[p], work = append(older[p], row.Message), work+row.Cost()
+		for _, m := range messages {
+			p := byName[m.Place]
+			older[p], work = append(older[p], m.Message), work+m.Cost()
 		}
 		for _, p := range batches[0] {
 			p.Cursor = cursor.Position()
@@ -171,7 +171,7 @@ func (r *Rule) UnretainedUnreadRanges(places ...Place) (missing chathistory.Miss
 // its After field onwards. The caller may set bounds and the direction before it opens a cursor.
 func (r *Rule) Query(places []Place) chathistory.Query {
 	rule := *r
-	q := chathistory.Query{Forward: true, Filter: func(row *archival.Row) bool { return rule.Classify(row.Place, &row.Message) == ForUser }}
+	q := chathistory.Query{Forward: true, Filter: func(m *archival.Row) bool { return rule.Classify(m.Place, &m.Message) == ForUser }}
 	for _, p := range places {
 		if r.NotificationsEnabled(p.Name) {
 			q.Places = append(q.Places, p.span())

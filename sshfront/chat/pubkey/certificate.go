@@ -151,8 +151,8 @@ func judgeInnerKey(st *fsm.State, key id.Fingerprint) (wins, refused bool) {
 
 // IsRevoked reports whether a key was removed together with its certificates.
 func IsRevoked(st *fsm.State, key id.Fingerprint) bool {
-	row, _ := st.Keys().Key(key)
-	return row.IsRevoked()
+	stored, _ := st.Keys().Key(key)
+	return stored.IsRevoked()
 }
 
 // checkForm refuses certificates that name no user.

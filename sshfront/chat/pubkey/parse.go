@@ -19,8 +19,8 @@ const (
 	// MaxInput is the maximum number of bytes of key input that a caller should read. It is enough for 20,000
 	// 4,096-bit RSA keys.
 	MaxInput = 16 << 20
-	// maxRows is the maximum number of lines over which one key may be wrapped.
-	maxRows = 256
+	// maxKeyLines is the maximum number of lines over which one key may be wrapped.
+	maxKeyLines = 256
 
 	beginBlock = "---- BEGIN SSH2 PUBLIC KEY ----"
 	endBlock   = "---- END SSH2 PUBLIC KEY ----"
@@ -217,10 +217,10 @@ func keyFromFingerprintMatch(m []string) Key {
 // lines consumed.
 func parseRFC4716Block(lines []string) (Key, int, *Error) {
 	damaged := &Error{What: "this key in PuTTY's form (RFC 4716) is damaged or not complete", Do: oneKeyPerLineHint}
-	last := slices.IndexFunc(lines[:min(len(lines), maxRows)], func(l string) bool { return strings.Contains(l, endBlock) })
+	last := slices.IndexFunc(lines[:min(len(lines), maxKeyLines)], func(l string) bool { return strings.Contains(l, endBlock) })
 	text := strings.TrimSpace(strings.Join(lines[:last+1], "\n"))
 	text, ends := strings.CutSuffix(strings.TrimPrefix(text, beginBlock), endBlock)
-	if !ends || strings.Count(text, "AAAA") > maxRows || strings.Contains(text, beginBlock) {
+	if !ends || strings.Count(text, "AAAA") > maxKeyLines || strings.Contains(text, beginBlock) {
 		return Key{}, 0, damaged
 	}
 	for at := range text {
@@ -238,10 +238,10 @@ func parseRFC4716Block(lines []string) (Key, int, *Error) {
 	return Key{}, 0, damaged
 }
 
-// decodeBase64Key concatenates rows and decodes them as a base64 public key. It returns nil if they are not a valid
+// decodeBase64Key concatenates lines and decodes them as a base64 public key. It returns nil if they are not a valid
 // key.
-func decodeBase64Key(rows []string) ssh.PublicKey {
-	data, err := base64.StdEncoding.DecodeString(strings.Join(rows, ""))
+func decodeBase64Key(lines []string) ssh.PublicKey {
+	data, err := base64.StdEncoding.DecodeString(strings.Join(lines, ""))
 	if err != nil {
 		return nil
 	}
@@ -295,7 +295,7 @@ func joinWrappedKey(lines []string) (line string, used int) {
 		return "", 0
 	}
 	used = 1
-	for end := data + 1; end <= data+maxRows; end++ {
+	for end := data + 1; end <= data+maxKeyLines; end++ {
 		for ; end > len(words) && used < len(lines); used++ {
 			words = append(words, strings.Fields(lines[used])...)
 		}

@@ -166,8 +166,8 @@ func (k Key) In(st *fsm.State) id.Fingerprint {
 	}
 	known := func(key id.Fingerprint) bool {
 		_, isUser := st.Users().Get(key.Own())
-		_, row := st.Keys().Key(key)
-		return isUser || row
+		_, isStored := st.Keys().Key(key)
+		return isUser || isStored
 	}
 	_, banned := st.ApplicableBan("", ban.Out, k.Print.Own())
 	if known(k.Certificate) && !known(k.Print) && !banned && !st.UnlistedKey(k.Certificate) {

@@ -33,8 +33,8 @@ func OfNick(st *fsm.State, n lease.Status) User {
 		u.Away = new(st.Time().Sub(a.At).Milliseconds())
 	}
 	for _, sid := range st.Lease().Connections(n.Live) {
-		row, _ := st.Lease().Session(sid)
-		u.Sessions = append(u.Sessions, Session{Node: st.NodeName(sid.Incarnation), Since: Time(row.Wall)})
+		session, _ := st.Lease().Session(sid)
+		u.Sessions = append(u.Sessions, Session{Node: st.NodeName(sid.Incarnation), Since: Time(session.Wall)})
 	}
 	return u
 }

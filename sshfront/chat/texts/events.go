@@ -11,8 +11,8 @@ import (
 )
 
 // Notice returns the text for an operator's action on a room or a user, or "" if the event is not shown. place is the
-// user's current room, and row is their profile with the ignore list.
-func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
+// user's current room, and prefs is their profile with the ignore list.
+func (u User) Notice(e *turn.Event, place string, prefs profile.Row) string {
 	here, mine := e.Place == place, e.Identity == u.Who
 	switch {
 	case e.Kind == turn.MotdSet && e.Text != "":
@@ -50,7 +50,7 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isInRoom(e.Place):
 		return ""
 	case e.Kind == turn.Muted && mine:
-		return u.Lang.Text("You are muted in %s%s", scopeName(e.Place), u.actionDetails(e, row))
+		return u.Lang.Text("You are muted in %s%s", scopeName(e.Place), u.actionDetails(e, prefs))
 	case e.Kind == turn.Unbanned && mine:
 		return u.Lang.Text("You can join %s again", e.Place)
 	case e.Kind == turn.Unmuted && mine:
@@ -62,13 +62,13 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 			return u.Lang.Text("An operator has deleted %s, with all its messages", e.Place)
 		}
 	case e.Kind == turn.RoomParted && mine && e.Cause == turn.WasBanned:
-		return u.Lang.Text("You were banned from %s%s", e.Place, u.banDetails(e, row))
+		return u.Lang.Text("You were banned from %s%s", e.Place, u.banDetails(e, prefs))
 	case e.Kind == turn.RoomParted && here && e.Cause == turn.WasBanned:
-		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, row))
+		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, prefs))
 	case e.Kind == turn.RoomParted && mine && e.Cause != 0:
-		return u.Lang.Text("You were kicked from %s%s", e.Place, u.actionDetails(e, row))
+		return u.Lang.Text("You were kicked from %s%s", e.Place, u.actionDetails(e, prefs))
 	case e.Kind == turn.RoomParted && here && e.Cause != 0:
-		return u.Lang.Text("%s was kicked%s", e.Nick, u.actionDetails(e, row))
+		return u.Lang.Text("%s was kicked%s", e.Nick, u.actionDetails(e, prefs))
 	}
 	return ""
 }
@@ -97,25 +97,25 @@ func (u User) isInRoom(place string) bool {
 
 // actionDetails formats the operator, duration and reason of a moderation action. The reason is omitted if the user
 // ignores the operator.
-func (u User) actionDetails(e *turn.Event, row profile.Row) string {
-	return u.formatDetails(e.For, false, e, row)
+func (u User) actionDetails(e *turn.Event, prefs profile.Row) string {
+	return u.formatDetails(e.For, false, e, prefs)
 }
 
 // banDetails formats the operator, duration and reason of a ban that removed a user from a room. The event has no
 // duration, so the duration is looked up in the ban, if that is still active.
-func (u User) banDetails(e *turn.Event, row profile.Row) string {
+func (u User) banDetails(e *turn.Event, prefs profile.Row) string {
 	var b ban.Ban
 	active := false
 	u.View(func(st *fsm.State) {
 		b, active = st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)})
 	})
 	if b.Until == 0 {
-		return u.formatDetails(0, active, e, row)
+		return u.formatDetails(0, active, e, prefs)
 	}
-	return u.formatDetails(b.Until.Sub(e.At), false, e, row)
+	return u.formatDetails(b.Until.Sub(e.At), false, e, prefs)
 }
 
-func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, row profile.Row) (text string) {
+func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, prefs profile.Row) (text string) {
 	if e.ByNick != "" {
 		text = u.Lang.Text(" by %s", e.ByNick)
 	}
@@ -124,7 +124,7 @@ func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, row
 	} else if length > 0 {
 		text += u.Lang.Text(" for %s", DurationAsTyped(length))
 	}
-	if !row.Ignoring(e.By) {
+	if !prefs.Ignoring(e.By) {
 		text += ReasonSuffix(u.Lang, e.Text)
 	}
 	return text

@@ -59,8 +59,8 @@ func BanTimeLeft(l lang.Lang, b ban.Ban, now id.Time) string {
 }
 
 // FormatMotd formats the message of the day. The by parameter is its author, and is empty if the message was set
-// through a node's local socket. Multi-line text starts on a new row, so that ASCII art stays aligned. Its lines are
-// indented, because only the server's own output may start in the first column.
+// through a node's local socket. Multi-line text starts on a new line, so that ASCII art stays aligned. Its lines
+// are indented, because only the server's own output may start in the first column.
 func FormatMotd(l lang.Lang, by, text string) string {
 	gap := " "
 	if strings.Contains(text, "\n") {

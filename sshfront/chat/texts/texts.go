@@ -60,7 +60,7 @@ func FormatCount(n int) string { return render.Thousands(int64(n)) }
 // TerminalSessions returns the given sessions without those that are known to belong to programs.
 func TerminalSessions(st *fsm.State, sessions []id.Session) (all []id.Session) {
 	for _, sid := range sessions {
-		if row, _ := st.Lease().Session(sid); !row.For.Program() {
+		if session, _ := st.Lease().Session(sid); !session.For.Program() {
 			all = append(all, sid)
 		}
 	}

@@ -115,7 +115,7 @@ func New(width, height int) *Editor {
 }
 
 // NewPlain returns an editor for input that does not come from a terminal. It echoes nothing
-// and sends no escape sequences. CR, LF and CRLF each count as one Enter, and so do CRs in a row.
+// and sends no escape sequences. CR, LF and CRLF each count as one Enter, and so do consecutive CRs.
 // Call the method End at the end of the input.
 func NewPlain() *Editor {
 	e := New(0, 0)

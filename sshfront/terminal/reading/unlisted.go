@@ -68,13 +68,13 @@ func (t *Tracker) ForgetUnlisted() { t.unlisted = nil }
 func (t *Tracker) SearchUnlisted(limit int, list func([]archival.Row)) chathistory.Missing {
 	t.prune()
 	cursor := t.config.User.Client().HistoryReader().Open(t.unlistedQuery())
-	rows, missing := cursor.Next(chathistory.Budget{Rows: limit})
+	found, missing := cursor.Next(chathistory.Budget{Rows: limit})
 	searched := cursor.ProgressEventID()
 	for i := range t.unlisted {
 		t.unlisted[i].after = t.unlisted[i].after.Max(searched)
 	}
 	t.unlisted.drop()
-	list(slices.DeleteFunc(rows, func(row archival.Row) bool { return row.ID.After(searched) }))
+	list(slices.DeleteFunc(found, func(m archival.Row) bool { return m.ID.After(searched) }))
 	t.advance()
 	return missing
 }
@@ -92,7 +92,7 @@ func (t *Tracker) unlistedQuery() chathistory.Query {
 	rule := t.config.Rule()
 	q := rule.Query(places)
 	q.Before = end.Next()
-	q.Match = func(row *archival.Row) bool { return !row.ID.After(through[row.Place]) }
+	q.Match = func(m *archival.Row) bool { return !m.ID.After(through[m.Place]) }
 	return q
 }
 
@@ -117,11 +117,11 @@ func (t *Tracker) trimUnlisted(seen map[id.Event]bool) {
 func (t *Tracker) lastEventBeforeMatch(r messageRange, match func(*history.Message) bool) id.Event {
 	cursor := t.config.User.Client().HistoryReader().Open(chathistory.Query{
 		Places: chathistory.FullHistorySpans(r.place), After: r.after, Before: r.through.Next(), Forward: true,
-		Filter: func(row *archival.Row) bool { return match(&row.Message) },
+		Filter: func(m *archival.Row) bool { return match(&m.Message) },
 	})
-	rows, _ := cursor.Next(chathistory.Budget{Rows: 1})
-	if len(rows) > 0 && !rows[0].ID.After(cursor.ProgressEventID()) {
-		return rows[0].ID.Previous()
+	found, _ := cursor.Next(chathistory.Budget{Rows: 1})
+	if len(found) > 0 && !found[0].ID.After(cursor.ProgressEventID()) {
+		return found[0].ID.Previous()
 	}
 	return cursor.ProgressEventID()
 }

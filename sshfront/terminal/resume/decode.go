@@ -12,7 +12,7 @@ import (
 const (
 	maxValues = 16_000   // max total elements of all JSON arrays and objects, including unknown fields
 	maxReads  = 4000     // max read positions in Shown.Reads
-	maxRows   = 1000     // max entries in the prompt history, and max rows in each part of the screen
+	maxItems  = 1000     // max entries in the prompt history, in a draft, in Search.Hits and in each part of the screen
 	maxLines  = 128      // max entries in State.Drafts, in State.Calls, in Who.Sessions and in each list of State.Typed
 	maxText   = 64 << 10 // max bytes of a line or a row
 	maxName   = 1 << 10  // max bytes of a nickname, a place name or an ID
@@ -63,7 +63,7 @@ func countValues(data []byte) (n int) {
 func (s State) oversizedField() string {
 	longRead := func(r Read) bool { return anyLongerThan(maxName, r.Place) }
 	longLine := func(l Line) bool { return anyLongerThan(maxName, l.ID, l.Key) || anyLongerThan(maxText, l.Text) }
-	longDraft := func(d Draft) bool { return anyLongerThan(maxName, d.Place) || exceedsLineLimits(maxRows, d.Lines) }
+	longDraft := func(d Draft) bool { return anyLongerThan(maxName, d.Place) || exceedsLineLimits(maxItems, d.Lines) }
 	longCall := func(c Call) bool { return anyLongerThan(maxName, c.Place) }
 	who := s.Who
 	where := s.Where
@@ -81,15 +81,15 @@ func (s State) oversizedField() string {
 		return "shown"
 	case typed != nil && (anyLongerThan(maxText, typed.Ahead.Address) || len(typed.Lines) > maxLines || slices.ContainsFunc(typed.Lines, longLine) || exceedsLineLimits(maxLines, typed.Back)):
 		return "typed"
-	case live != nil && (anyLongerThan(maxText, live.Prompt, live.Colored, live.Status, live.Draft) || exceedsLineLimits(maxRows, live.Latest) || exceedsLineLimits(maxRows, live.Pending)):
+	case live != nil && (anyLongerThan(maxText, live.Prompt, live.Colored, live.Status, live.Draft) || exceedsLineLimits(maxItems, live.Latest) || exceedsLineLimits(maxItems, live.Pending)):
 		return "live"
 	case s.Drafts != nil && (len(*s.Drafts) > maxLines || slices.ContainsFunc(*s.Drafts, longDraft)):
 		return "drafts"
 	case s.Calls != nil && (len(*s.Calls) > maxLines || slices.ContainsFunc(*s.Calls, longCall)):
 		return "calls"
-	case s.History != nil && exceedsLineLimits(maxRows, *s.History):
+	case s.History != nil && exceedsLineLimits(maxItems, *s.History):
 		return "history"
-	case s.Search != nil && (anyLongerThan(maxText, s.Search.Typed) || anyLongerThan(maxName, s.Search.Place) || len(s.Search.Hits) > maxRows):
+	case s.Search != nil && (anyLongerThan(maxText, s.Search.Typed) || anyLongerThan(maxName, s.Search.Place) || len(s.Search.Hits) > maxItems):
 		return "search"
 	case s.Trouble != nil && anyLongerThan(maxName, *s.Trouble):
 		return "trouble"
@@ -118,8 +118,8 @@ func (s rawState) encode() ([]byte, error) {
 		return data, nil
 	}
 	var shown Shown
-	if s.decodeField("shown", &shown) == nil && len(shown.Reads) > maxRows {
-		shown.Reads = shown.Reads[len(shown.Reads)-maxRows:]
+	if s.decodeField("shown", &shown) == nil && len(shown.Reads) > maxItems {
+		shown.Reads = shown.Reads[len(shown.Reads)-maxItems:]
 		s["shown"], _ = json.Marshal(shown)
 		if data, err = s.marshalAndValidate(); err == nil {
 			return data, nil

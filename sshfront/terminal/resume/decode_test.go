@@ -71,8 +71,8 @@ func oversizedStates() []string {
 		`{"shown":{"reads":` + jsonArray("{}", maxReads+1) + `}}`,
 		`{"shown":{"reads":[{"place":` + name + `}]}}`,
 		`{"live":{"draft":` + text + `}}`,
-		`{"live":{"latest":` + jsonArray(`""`, maxRows+1) + `}}`,
-		`{"history":` + jsonArray(`""`, maxRows+1) + `}`,
+		`{"live":{"latest":` + jsonArray(`""`, maxItems+1) + `}}`,
+		`{"history":` + jsonArray(`""`, maxItems+1) + `}`,
 		`{"trouble":` + name + `}`,
 		`{"later":"` + strings.Repeat("a", MaxStateBytes) + `"}`,
 	}

@@ -16,7 +16,7 @@ const maxCachedZones = 1000
 // Prefs holds the user's settings, apart from those that are in render.Style.
 type Prefs struct {
 	Lang    lang.Lang
-	Row     profile.Row // the complete profile, including the ignore list
+	Profile profile.Row // the complete profile, including the ignore list
 	HasZone bool        // the user's time zone is known
 
 	bell    string // when the bell rings: profile.On, profile.Mentions or profile.Off
@@ -26,28 +26,28 @@ type Prefs struct {
 }
 
 // SetPrefs applies a user's settings to the screen.
-func (s *Screen) SetPrefs(row profile.Row) {
+func (s *Screen) SetPrefs(prefs profile.Row) {
 	s.flushCoalescedLines() // Pending lines are finished in the old style.
 	p := &s.Prefs
 	style := &s.style
 	term := s.term
-	p.Row = row
-	p.bell = row.Get(profile.Bell)
-	p.joins = row.Get(profile.Joins) != profile.Off
-	p.desktop, p.title = selectNotificationProtocol(term, row), term.toleratesOSC() && row.Get(profile.Title) == profile.On
-	style.Keywords = row.Get(profile.Keywords)
-	style.Color = term.Color() && row.Get(profile.Colour) != profile.Off
-	style.Stamps, _ = render.ClockStyleNamed(row.Get(profile.Clock))
-	style.NoMarkdown = row.Get(profile.Markdown) == profile.Off
-	style.NoEmoji = row.Get(profile.Emoji) == profile.Off
+	p.Profile = prefs
+	p.bell = prefs.Get(profile.Bell)
+	p.joins = prefs.Get(profile.Joins) != profile.Off
+	p.desktop, p.title = selectNotificationProtocol(term, prefs), term.toleratesOSC() && prefs.Get(profile.Title) == profile.On
+	style.Keywords = prefs.Get(profile.Keywords)
+	style.Color = term.Color() && prefs.Get(profile.Colour) != profile.Off
+	style.Stamps, _ = render.ClockStyleNamed(prefs.Get(profile.Clock))
+	style.NoMarkdown = prefs.Get(profile.Markdown) == profile.Off
+	style.NoEmoji = prefs.Get(profile.Emoji) == profile.Off
 	style.Theme = term.defaultTheme()
-	if name, set := row.Own(profile.Theme); set {
+	if name, set := prefs.Own(profile.Theme); set {
 		if theme, known := render.ThemeNamed(name); known {
 			style.Theme = theme
 		}
 	}
 	if s.Kind.HasPrompt() { // Programs always get English.
-		own, _ := row.Own(profile.Lang)
+		own, _ := prefs.Own(profile.Lang)
 		p.Lang = lang.Choose(own, term.Env)
 		if own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // The terminal cannot display Chinese.
 			p.Lang = lang.English
@@ -59,7 +59,7 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	if when.IsZoneOffset(name) { // The TZ variable inverts the sign, so TZ=UTC-8 means the zone commonly called UTC+8.
 		name = ""
 	}
-	if own, set := row.Own(profile.Zone); set {
+	if own, set := prefs.Own(profile.Zone); set {
 		name = own
 	}
 	oldZone := style.Zone
@@ -71,8 +71,8 @@ func (s *Screen) SetPrefs(row profile.Row) {
 
 // selectNotificationProtocol returns the protocol for a terminal's desktop notifications, or "" if they are off or
 // unsupported.
-func selectNotificationProtocol(term *Terminal, row profile.Row) string {
-	switch form := row.Get(profile.Desktop); {
+func selectNotificationProtocol(term *Terminal, prefs profile.Row) string {
+	switch form := prefs.Get(profile.Desktop); {
 	case form == profile.Off || !term.toleratesOSC():
 		return ""
 	case form == profile.On:

@@ -212,7 +212,7 @@ func (k *keyboard) handleAction(a line.Action, more bool) {
 		k.screen.ApplyCharWidths()
 		if k.screen.Editor.NotUTF8() && !k.warnedNotUTF8 {
 			k.warnedNotUTF8 = true
-			k.screen.SetPrefs(k.screen.Prefs.Row) // Reapply the settings, because the default language depends on UTF-8 support.
+			k.screen.SetPrefs(k.screen.Prefs.Profile) // Reapply the settings, because the default language depends on UTF-8 support.
 			k.screen.ShowResponse(notUTF8)
 		}
 	case line.Background:

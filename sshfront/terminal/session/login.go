@@ -373,8 +373,8 @@ func (l *loginFlow) removeBotMark() {
 	isRemovable := func(st *fsm.State) bool {
 		b, isBot := st.Bots().Get(l.client.Identity())
 		return isBot && !b.Marked && len(b.Commands) == 0 && !slices.ContainsFunc(st.Lease().SessionsOf(l.client.Identity()), func(s id.Session) bool {
-			row, _ := st.Lease().Session(s)
-			return row.For == lease.ForBot
+			session, _ := st.Lease().Session(s)
+			return session.For == lease.ForBot
 		})
 	}
 	if !l.kind.IsTerminal() || !fsm.Query(l.host.View, isRemovable) {

@@ -32,7 +32,7 @@ func (a *alerter) add(m id.Event) bool {
 // to the room's notification level. forUser is true for a direct message or a mention. counted is true if the status
 // row already counts the message.
 func (a *alerter) alert(p *displayMessage, forUser, counted bool) {
-	prefs := &a.screen.Prefs.Row
+	prefs := &a.screen.Prefs.Profile
 	if !forUser {
 		if p.fresh && prefs.Notify(p.place) == profile.NotifyAll {
 			a.screen.RingBell(false)
@@ -55,7 +55,7 @@ func (a *alerter) alert(p *displayMessage, forUser, counted bool) {
 // notificationText returns the desktop notification for a message. Others may see the desktop, so private text and
 // the names of private rooms are omitted unless the user has enabled previews.
 func (a *alerter) notificationText(p *displayMessage) string {
-	preview := a.screen.Prefs.Row.Get(profile.Preview) == profile.On
+	preview := a.screen.Prefs.Profile.Get(profile.Preview) == profile.On
 	isOpen := isOpenRoom(a.host, p.place)
 	return texts.Notification(a.screen.Prefs.Lang, p.place, &p.Message, isOpen, isOpen || preview)
 }

@@ -93,8 +93,8 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
 		for _, sid := range texts.TerminalSessions(st, st.Lease().Nick(t.user.Nick().Key).Live) {
-			if row, _ := st.Lease().Session(sid); sid != mine {
-				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), row.Wall, slash.Silence(st, sid)})
+			if session, _ := st.Lease().Session(sid); sid != mine {
+				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), session.Wall, slash.Silence(st, sid)})
 			}
 		}
 		if !t.user.Client().Reads(st, place) { // The user has just lost access, and the session will switch to another place.

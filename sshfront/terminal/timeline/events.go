@@ -164,7 +164,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 		}
 		delete(t.bannedRooms, e.Place)
 	}
-	t.screen.ShowSystem(t.user.Texts().Notice(e, t.Place, t.screen.Prefs.Row), mine)
+	t.screen.ShowSystem(t.user.Texts().Notice(e, t.Place, t.screen.Prefs.Profile), mine)
 }
 
 func (t *Timeline) showPresence(e *turn.Event, m screen.PresenceChange) {

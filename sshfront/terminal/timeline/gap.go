@@ -63,7 +63,7 @@ func (g *feedGap) showCount(places []mention.Place, missing chathistory.Missing,
 		open = open || (p.HasMore() && searched)
 		missing.Add(p.Missing)
 		for _, m := range p.Messages {
-			if !m.ID.After(t.gapEnd) && !t.screen.Prefs.Row.Ignoring(m.From) {
+			if !m.ID.After(t.gapEnd) && !t.screen.Prefs.Profile.Ignoring(m.From) {
 				missed++
 			}
 		}

@@ -152,7 +152,7 @@ func (t *Timeline) fillMessage(m *screen.Message, p *displayMessage) {
 	m.Own = own
 	m.Mentioned = t.mentionsUser(p)
 	if len(p.Reactions) > 0 {
-		p.Reactions = chathistory.VisibleReactions(p.Reactions, t.screen.Prefs.Row)
+		p.Reactions = chathistory.VisibleReactions(p.Reactions, t.screen.Prefs.Profile)
 	}
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
 	if p.number > 0 && t.screen.Kind.HasPrompt() {
@@ -318,7 +318,7 @@ func (t *Timeline) handleErasure(e *turn.Event) {
 
 // handleReaction shows a reaction, unless its message has been deleted.
 func (t *Timeline) handleReaction(e *turn.Event) {
-	if (e.Place != t.Place && !isConversation(e.Place)) || !t.recordChangeVisibility(e) || t.screen.Prefs.Row.Ignoring(e.To) {
+	if (e.Place != t.Place && !isConversation(e.Place)) || !t.recordChangeVisibility(e) || t.screen.Prefs.Profile.Ignoring(e.To) {
 		return
 	}
 	if m := t.originalMessage(e); !m.Deleted() {

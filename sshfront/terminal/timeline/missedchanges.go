@@ -24,14 +24,14 @@ const (
 
 // missedChanges holds the changes to earlier messages that happened while the terminal was not showing their places.
 type missedChanges struct {
-	rows        []archival.Row // edited or deleted messages, and the user's own messages with reactions
+	messages    []archival.Row // edited or deleted messages, and the user's own messages with reactions
 	timeUnknown bool           // the time of some changes is unknown, so the user may have seen them already
 	topic       room.Topic     // the new topic; zero if the terminal has already shown it
 	shownUpTo   screen.Marks   // for each place, the last event that these changes cover
 	fold        bool           // long messages are folded
 }
 
-func (c *missedChanges) hasChanges() bool { return len(c.rows) > 0 || c.topic.Nick != "" }
+func (c *missedChanges) hasChanges() bool { return len(c.messages) > 0 || c.topic.Nick != "" }
 
 // changeQuery selects missed changes.
 type changeQuery struct {
@@ -104,13 +104,13 @@ func (t *Timeline) findChanges(reader chathistory.Reader, q changeQuery, end id.
 	}
 	slices.SortFunc(elsewhere, func(a, b chathistory.Ref) int { return a.ID.Compare(b.ID) })
 	reader.Versions = true
-	rows, _ := reader.Get(append(elsewhere[max(0, len(elsewhere)-maxOtherPlaceLookups):], here...)...)
-	for _, row := range rows {
-		unsure := row.Version == row.ID
-		if unsure || row.Version.After(q.knownUpTo.LastShown(row.Place)) {
-			c.rows = append(c.rows, row)
+	stored, _ := reader.Get(append(elsewhere[max(0, len(elsewhere)-maxOtherPlaceLookups):], here...)...)
+	for _, m := range stored {
+		unsure := m.Version == m.ID
+		if unsure || m.Version.After(q.knownUpTo.LastShown(m.Place)) {
+			c.messages = append(c.messages, m)
 			c.timeUnknown = c.timeUnknown || unsure
-			c.shownUpTo = c.shownUpTo.WithReadPosition(row.Place, end)
+			c.shownUpTo = c.shownUpTo.WithReadPosition(m.Place, end)
 		}
 	}
 	return c
@@ -132,9 +132,9 @@ func (t *Timeline) changeCandidates(reader chathistory.Reader, known screen.Mark
 		return last
 	}
 	// The newer messages may have evicted the older ones from memory.
-	rows, _ := reader.Open(chathistory.Query{Places: chathistory.FullHistorySpans(known.Place), Before: known.At.Next()}).Next(chathistory.Budget{Rows: maxPrinted})
-	slices.Reverse(rows)
-	return append(chathistory.Messages(rows), last[len(last)-newer:]...)
+	older, _ := reader.Open(chathistory.Query{Places: chathistory.FullHistorySpans(known.Place), Before: known.At.Next()}).Next(chathistory.Budget{Rows: maxPrinted})
+	slices.Reverse(older)
+	return append(chathistory.Messages(older), last[len(last)-newer:]...)
 }
 
 // changedMessageIDs returns the IDs of the given messages that have ever changed in a way that concerns the user. If
@@ -145,7 +145,7 @@ func (t *Timeline) changedMessageIDs(place string, last []history.Message, login
 		m := &last[i]
 		changed := m.Edited || m.Deleted()
 		if m.From == who {
-			changed = !login && (changed || len(chathistory.VisibleReactions(m.Reactions, t.screen.Prefs.Row)) > 0)
+			changed = !login && (changed || len(chathistory.VisibleReactions(m.Reactions, t.screen.Prefs.Profile)) > 0)
 		}
 		if changed && t.shouldShowChanges(place, m) {
 			all = append(all, m.ID)
@@ -167,8 +167,8 @@ func (t *Timeline) showChanges(c *missedChanges, cause reading.Cause) {
 	}
 	before := t.target
 	var edited, deleted []displayMessage
-	for _, row := range c.rows {
-		p := displayMessage{place: row.Place, Message: row.Message, edited: t.screen.FormatTime(row.Wall), fold: c.fold}
+	for _, m := range c.messages {
+		p := displayMessage{place: m.Place, Message: m.Message, edited: t.screen.FormatTime(m.Wall), fold: c.fold}
 		switch {
 		case p.Deleted():
 			deleted = append(deleted, p)

@@ -21,12 +21,12 @@ var pushOffer = lang.New("@all calls everybody in a room. To get calls on your p
 
 // pushRenewal returns the notice that the user needs a new push address, or "".
 func (t *Timeline) pushRenewal() string {
-	return texts.PushRenewal(t.screen.Prefs.Lang, t.screen.Prefs.Row, t.host.Push.URL, t.host.NodeName)
+	return texts.PushRenewal(t.screen.Prefs.Lang, t.screen.Prefs.Profile, t.host.Push.URL, t.host.NodeName)
 }
 
 // canOfferPush reports whether the user is a team member at a screen who has no push, and could get it.
 func (t *Timeline) canOfferPush() bool {
-	if t.host.Push.URL == "" || !t.screen.Kind.IsTerminal() || pushtopic.HasPush(t.screen.Prefs.Row, t.host.Push.URL) {
+	if t.host.Push.URL == "" || !t.screen.Kind.IsTerminal() || pushtopic.HasPush(t.screen.Prefs.Profile, t.host.Push.URL) {
 		return false
 	}
 	return fsm.Query(t.host.View, func(st *fsm.State) bool {

@@ -70,11 +70,11 @@ func (t *Timeline) reprintOffscreenMessages(scrolled []chathistory.Ref) []chathi
 	}
 	var listed []displayMessage
 	rule := t.mentionRule()
-	rows, missing := t.user.Client().HistoryReader().Get(refs...)
-	for _, row := range rows {
-		refs = slices.DeleteFunc(refs, func(r chathistory.Ref) bool { return r.ID == row.ID })
-		if rule.ClassifyWithMention(row.Place, &row.Message, true) == mention.ForUser {
-			listed = append(listed, displayMessage{place: row.Place, Message: row.Message})
+	messages, missing := t.user.Client().HistoryReader().Get(refs...)
+	for _, m := range messages {
+		refs = slices.DeleteFunc(refs, func(r chathistory.Ref) bool { return r.ID == m.ID })
+		if rule.ClassifyWithMention(m.Place, &m.Message, true) == mention.ForUser {
+			listed = append(listed, displayMessage{place: m.Place, Message: m.Message})
 		}
 	}
 	t.showMentionList(listed, len(rest))

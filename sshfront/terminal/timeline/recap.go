@@ -106,7 +106,7 @@ func byID(a, b displayMessage) int { return a.ID.Compare(b.ID) }
 
 // printableMessages returns the messages of a place, after filtering for ignored users and deletions.
 func (t *Timeline) printableMessages(p mention.Place, kind arrivalKind) (all []displayMessage) {
-	ignored := func(m history.Message) bool { return t.screen.Prefs.Row.Ignoring(m.From) }
+	ignored := func(m history.Message) bool { return t.screen.Prefs.Profile.Ignoring(m.From) }
 	for _, m := range slash.WithoutDeleted(slices.DeleteFunc(slices.Clone(p.Messages), ignored)) {
 		all = append(all, displayMessage{place: p.Name, Message: m, missed: kind.isResume() && m.ID.After(p.Read)})
 	}

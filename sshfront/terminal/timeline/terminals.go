@@ -77,8 +77,8 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 		}
 		inc, _ := st.Lease().Incarnation(ownSession.Incarnation)
 		here = inc.Node == at
-		row, _ := st.Lease().Session(ownSession)
-		late = st.Time().Sub(row.Since) < st.Settings().Span(setting.LeaseTTL)+leaseExpirySlack
+		session, _ := st.Lease().Session(ownSession)
+		late = st.Time().Sub(session.Since) < st.Settings().Span(setting.LeaseTTL)+leaseExpirySlack
 	})
 	if here {
 		return "" // It was this node's lease that expired, and the node has reattached its sessions.

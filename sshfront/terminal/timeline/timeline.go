@@ -211,8 +211,8 @@ func (t *Timeline) RefreshAccess() {
 
 // LoadPrefs loads the user's settings from the state and applies them to the screen.
 func (t *Timeline) LoadPrefs() {
-	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(t.identity()) })
-	t.screen.SetPrefs(row)
+	prefs := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(t.identity()) })
+	t.screen.SetPrefs(prefs)
 	t.cachedRuleNick = ""
 	t.user.SetLang(t.screen.Prefs.Lang)
 }

@@ -45,10 +45,10 @@ func (t *Timeline) startMentionSearch() {
 func (t *Timeline) stepMentionSearch() {
 	u := &t.mentionSearch
 	u.due = time.Time{}
-	missing := t.reading.SearchUnlisted(u.quota, func(rows []archival.Row) {
+	missing := t.reading.SearchUnlisted(u.quota, func(messages []archival.Row) {
 		var found []displayMessage
-		for _, row := range rows {
-			found = append(found, displayMessage{place: row.Place, Message: row.Message, missed: true})
+		for _, m := range messages {
+			found = append(found, displayMessage{place: m.Place, Message: m.Message, missed: true})
 		}
 		u.quota -= len(found)
 		t.showMentionList(found, 0)

@@ -287,8 +287,8 @@ func (t *Timeline) recheckEvictedUnreadMessages(places []mention.Place, rule *me
 			if !prev.stale || !isUnreadAndEvicted(m, loaded) {
 				return false
 			}
-			rows, missing := reader.Get(chathistory.Ref{Place: loaded.Name, ID: m})
-			return missing.Unavailable == nil && (len(rows) == 0 || rule.Classify(loaded.Name, &rows[0].Message) < counted)
+			found, missing := reader.Get(chathistory.Ref{Place: loaded.Name, ID: m})
+			return missing.Unavailable == nil && (len(found) == 0 || rule.Classify(loaded.Name, &found[0].Message) < counted)
 		}
 		if isBelow(prev.first, mention.Counted) || isBelow(prev.from, mention.ForUser) {
 			mention.LoadOlder(reader, places[i:i+1])
