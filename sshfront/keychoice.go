@@ -77,9 +77,9 @@ func (k *keySelector) checkOfferedKey(m ssh.ConnMetadata, key ssh.PublicKey) (*s
 	return offered.permissions(), nil
 }
 
-// waivesTouchWithoutAuthority reports whether key is a certificate that would let a plain security key log in
-// untouched. The SSH library honours the waiver of any certificate, and anybody can sign one. A client whose
-// certificate is refused goes on to offer the plain key.
+// waivesTouchWithoutAuthority reports whether key is a certificate that waives the touch of a security key, although no
+// listed authority vouches for that key. Such a certificate must be refused, because the SSH library honours the waiver
+// even in a self-signed certificate. The client then offers the security key itself, which needs a touch.
 func (k *keySelector) waivesTouchWithoutAuthority(key ssh.PublicKey, offered credential) bool {
 	return pubkey.WaivesTouch(key) && offered.key == pubkey.Of(key).Print &&
 		!pubkey.VouchesForInnerKey(k.view, key.(*ssh.Certificate), offered.key, time.Now())

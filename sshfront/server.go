@@ -39,7 +39,7 @@ type Server struct {
 	admin  func(context.Context, AdminRequest) int
 	ssh    *ssh.ServerConfig
 	gate   *gate.Gate
-	memory *budget.Node
+	memory *budget.Pool
 	counts counters
 	open   connSet
 
@@ -64,7 +64,7 @@ func New(cfg Config) (*Server, error) {
 	s.sockets, s.refused.limit = splitFileLimit(cfg.OpenFiles)
 	s.gate = gate.New(s.admissionLimits)
 	s.gate.Scheduler = s.Scheduler
-	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
+	s.memory = budget.NewPool(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
 }
 

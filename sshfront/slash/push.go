@@ -27,8 +27,8 @@ func setPush(c Call, d profile.Definition, value string) Outcome {
 	return out
 }
 
-// turnPushOn returns the change after which the user has a valid topic. The state machine knows no servers and would
-// keep the topic of another one, so a first step deletes that topic.
+// turnPushOn returns a change that turns push on and gives the user a valid topic. If the user's topic belongs to
+// another ntfy server, the change first deletes it, because the state machine would otherwise keep that topic.
 func turnPushOn(c Call, value string) chat.Change {
 	turnOn := chat.Change{
 		Command: fsm.SetPush{Value: value, Topic: pushtopic.New(c.PushURL)}.By,

@@ -25,7 +25,7 @@ const (
 // from an Input. The difference also includes packet headers and requests, which the library has long since freed.
 // The account drops those bytes from its count whenever every Input has been empty.
 type Account struct {
-	node    *Node
+	pool    *Pool
 	evict   func(reason Reason, held int64)
 	writing atomic.Bool // set during a write to the socket; while the write blocks, requests pile up in the SSH library
 
@@ -36,14 +36,14 @@ type Account struct {
 	recent      int64 // bytes from the socket in the current period
 	periodStart time.Time
 	inputs      []*Input
-	excess      int64 // bytes over the allowance, as last reported to the node
+	excess      int64 // bytes over the allowance, as last reported to the pool
 	closed      bool
 }
 
-// Open returns the account of a new connection. The node calls evict, which must not block, when the connection has
+// Open returns the account of a new connection. The pool calls evict, which must not block, when the connection has
 // to free memory. The owner of the account must respond within a bounded time by calling EndEviction or Close.
-func (n *Node) Open(evict func(reason Reason, held int64)) *Account {
-	return &Account{node: n, evict: evict, periodStart: time.Now()}
+func (p *Pool) Open(evict func(reason Reason, held int64)) *Account {
+	return &Account{pool: p, evict: evict, periodStart: time.Now()}
 }
 
 // Charge adds n bytes that a channel holds to the account. A negative n releases bytes.
@@ -57,7 +57,7 @@ func (a *Account) EndEviction() { a.update(true, a.advancePeriodLocked) }
 func (a *Account) Close() { a.update(true, func() { a.closed = true }) }
 
 // update calls f under the lock. It then computes how many bytes the account holds beyond its Allowance, reports that
-// number to the node, and returns it.
+// number to the pool, and returns it.
 func (a *Account) update(endEviction bool, f func()) (excess int64) {
 	var evictions []eviction
 	a.mu.Lock()
@@ -69,7 +69,7 @@ func (a *Account) update(endEviction bool, f func()) (excess int64) {
 	}
 	if excess != a.excess || endEviction {
 		a.excess = excess
-		evictions = a.node.setExcess(a, excess, endEviction)
+		evictions = a.pool.setExcess(a, excess, endEviction)
 	}
 	a.mu.Unlock()
 	for _, e := range evictions {
@@ -109,7 +109,7 @@ type meteredConn struct {
 func (c meteredConn) Read(b []byte) (int, error) {
 	a := c.account
 	if a.update(false, func() { a.maxPacket = max(a.maxPacket, int64(len(b))) }) > 0 {
-		a.node.waitUntilReadAllowed(a)
+		a.pool.waitUntilReadAllowed(a)
 	}
 	n, err := c.Conn.Read(b)
 	a.update(false, func() {

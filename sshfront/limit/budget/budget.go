@@ -2,7 +2,8 @@
 //
 // Each connection has an Account, which counts the bytes that the SSH library has queued for the connection and the
 // bytes that its channels hold. The first Allowance bytes of an account are free, so that an ordinary terminal never
-// takes the node's lock and is never evicted. The remainder is called the excess, and counts against the Node.
+// takes a shared lock and is never evicted. The remainder is called the excess, and counts against the Pool, which is
+// the node's budget.
 //
 // An account is evicted when it holds more than MaxConnection, or when the node's budget is exhausted and no other
 // account holds more. Its owner then closes channels or the connection. Closing takes time, so evicted accounts share
@@ -29,8 +30,8 @@ const (
 	NodeFull
 )
 
-// Node is the memory budget that all connections of a node share. Its methods are safe for concurrent use.
-type Node struct {
+// Pool is the memory budget that all connections of a node share. Its methods are safe for concurrent use.
+type Pool struct {
 	limit int64
 
 	mu      sync.Mutex
@@ -53,73 +54,73 @@ type eviction struct {
 	held    int64
 }
 
-// NewNode returns a budget of limit bytes.
-func NewNode(limit int64) *Node {
-	n := &Node{limit: limit, shares: map[*Account]share{}}
-	n.freed.L = &n.mu
-	return n
+// NewPool returns a budget of limit bytes.
+func NewPool(limit int64) *Pool {
+	p := &Pool{limit: limit, shares: map[*Account]share{}}
+	p.freed.L = &p.mu
+	return p
 }
 
 // Used returns the total number of bytes that accounts hold beyond their Allowance.
-func (n *Node) Used() int64 {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.active + n.evicted
+func (p *Pool) Used() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.active + p.evicted
 }
 
 // setExcess records how many bytes an account holds beyond its Allowance, and returns the resulting evictions. If
 // endEviction is set, it first clears the account's evicted status.
-func (n *Node) setExcess(a *Account, excess int64, endEviction bool) (all []eviction) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s := n.shares[a]
+func (p *Pool) setExcess(a *Account, excess int64, endEviction bool) (all []eviction) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.shares[a]
 	if (s.ceiling > 0 && (endEviction || excess < s.excess)) || excess == 0 {
-		n.freed.Broadcast()
+		p.freed.Broadcast()
 	}
 	s.excess = excess
 	if endEviction {
 		s.ceiling = 0
 	}
-	n.putShareLocked(a, s)
+	p.putShareLocked(a, s)
 	if s.ceiling == 0 && Allowance+excess > MaxConnection {
-		all = append(all, n.evictLocked(a, ConnectionFull))
+		all = append(all, p.evictLocked(a, ConnectionFull))
 	}
-	for n.active > n.limit {
-		all = append(all, n.evictLocked(n.largestAccountLocked(), NodeFull))
+	for p.active > p.limit {
+		all = append(all, p.evictLocked(p.largestAccountLocked(), NodeFull))
 	}
 	return all
 }
 
 // putShareLocked replaces the share of an account and updates the totals.
-func (n *Node) putShareLocked(a *Account, s share) {
+func (p *Pool) putShareLocked(a *Account, s share) {
 	sum := func(s share) *int64 {
 		if s.ceiling > 0 {
-			return &n.evicted
+			return &p.evicted
 		}
-		return &n.active
+		return &p.active
 	}
-	old := n.shares[a]
+	old := p.shares[a]
 	*sum(old) -= old.excess
 	*sum(s) += s.excess
-	n.shares[a] = s
+	p.shares[a] = s
 	if s == (share{}) {
-		delete(n.shares, a)
+		delete(p.shares, a)
 	}
 }
 
 // evictLocked marks an account as evicted, but lets it read another Allowance bytes. The connection has to read past
 // the data in flight to receive the client's confirmation that its channels are closed.
-func (n *Node) evictLocked(a *Account, reason Reason) eviction {
-	excess := n.shares[a].excess
-	n.putShareLocked(a, share{excess: excess, ceiling: excess + Allowance})
-	n.freed.Broadcast()
+func (p *Pool) evictLocked(a *Account, reason Reason) eviction {
+	excess := p.shares[a].excess
+	p.putShareLocked(a, share{excess: excess, ceiling: excess + Allowance})
+	p.freed.Broadcast()
 	return eviction{a, reason, Allowance + excess}
 }
 
 // largestAccountLocked returns the account with the largest excess, ignoring evicted accounts.
-func (n *Node) largestAccountLocked() (largest *Account) {
+func (p *Pool) largestAccountLocked() (largest *Account) {
 	var excess int64
-	for a, s := range n.shares {
+	for a, s := range p.shares {
 		if s.ceiling == 0 && s.excess > excess {
 			largest, excess = a, s.excess
 		}
@@ -128,14 +129,14 @@ func (n *Node) largestAccountLocked() (largest *Account) {
 }
 
 // waitUntilReadAllowed blocks until the account may read from its socket.
-func (n *Node) waitUntilReadAllowed(a *Account) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (p *Pool) waitUntilReadAllowed(a *Account) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for {
-		s := n.shares[a]
-		if s.excess <= s.ceiling || (s.ceiling == 0 && n.evicted <= n.limit) {
+		s := p.shares[a]
+		if s.excess <= s.ceiling || (s.ceiling == 0 && p.evicted <= p.limit) {
 			return
 		}
-		n.freed.Wait()
+		p.freed.Wait()
 	}
 }

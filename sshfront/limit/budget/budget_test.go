@@ -19,7 +19,7 @@ type fakeClient struct {
 	evicted  []Reason
 }
 
-func newFakeClient(n *Node) *fakeClient {
+func newFakeClient(n *Pool) *fakeClient {
 	c := &fakeClient{writable: make(chan struct{})}
 	c.Account = n.Open(func(reason Reason, _ int64) { c.evicted = append(c.evicted, reason) })
 	return c
@@ -45,7 +45,7 @@ func (c *fakeClient) idleForThreeCheckPeriods() {
 }
 
 func TestConnectionUsingMostMemoryIsEvicted(t *testing.T) {
-	n := NewNode(10 * mib)
+	n := NewPool(10 * mib)
 	var light []*fakeClient
 	for range 10_000 {
 		light = append(light, newFakeClient(n))
@@ -80,7 +80,7 @@ func TestConnectionUsingMostMemoryIsEvicted(t *testing.T) {
 }
 
 func TestConnectionIsEvictedWhenItExceedsItsMemoryLimit(t *testing.T) {
-	c := newFakeClient(NewNode(1 << 40))
+	c := newFakeClient(NewPool(1 << 40))
 	c.Charge(MaxConnection)
 	if len(c.evicted) > 0 {
 		t.Fatal("it is evicted at its limit")
@@ -93,7 +93,7 @@ func TestConnectionIsEvictedWhenItExceedsItsMemoryLimit(t *testing.T) {
 
 func TestMemoryForLargePacketStaysChargedToConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := NewNode(1 << 40)
+		n := NewPool(1 << 40)
 		c := newFakeClient(n)
 		_, _ = c.WrapConn(c).Read(make([]byte, 256<<10))
 		c.idleForThreeCheckPeriods()
@@ -105,7 +105,7 @@ func TestMemoryForLargePacketStaysChargedToConnection(t *testing.T) {
 
 func TestReadsBlockUntilEvictedConnectionsFreeMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := NewNode(10 * mib)
+		n := NewPool(10 * mib)
 		evicted, heavy, light := newFakeClient(n), newFakeClient(n), newFakeClient(n)
 		evicted.Charge(Allowance + 11*mib)
 		heavy.Charge(Allowance + mib)
@@ -130,7 +130,7 @@ func TestPacketOverheadStaysChargedUntilAllQueuesAreEmpty(t *testing.T) {
 		unread, stuck bool
 	}{"every input is read": {}, "an input is not read": {unread: true}, "a write is stuck": {stuck: true}} {
 		synctest.Test(t, func(t *testing.T) {
-			n := NewNode(1 << 40)
+			n := NewPool(1 << 40)
 			cl := newFakeClient(n)
 			defer close(cl.writable)
 			r, w := io.Pipe()
@@ -158,7 +158,7 @@ func TestPacketOverheadStaysChargedUntilAllQueuesAreEmpty(t *testing.T) {
 }
 
 func TestDiscardReleasesQueuedBytesAndFailsReads(t *testing.T) {
-	n := NewNode(1 << 40)
+	n := NewPool(1 << 40)
 	c := newFakeClient(n)
 	in := c.NewInput(io.LimitReader(c, 4*mib))
 	c.sendBytes(4 * mib)

@@ -83,7 +83,7 @@ func (q *Queue) NeedsRefill() bool { return q.mayRefill && q.Idle() && !q.Prompt
 func (q *Queue) Refill() {
 	q.mayRefill = false
 	if q.Prompt.editor.Blank() && (q.restore(slices.Backward(q.kept), q.isAstray) || q.restore(slices.All(q.kept), q.isHere)) {
-		q.shelve(q.isAstray)
+		q.moveKeptToHistory(q.isAstray)
 		q.record(refilled)
 		q.sight.refilledAt = time.Now()
 	}

@@ -76,7 +76,7 @@ func (q *Queue) HoldUncertainLines() {
 		q.hold(l, q.holdReason(l), explain)
 		q.follow(l.number, l.Audience)
 		if i < len(q.waiting) { // The user has entered another line since.
-			q.shelve(q.isAstray)
+			q.moveKeptToHistory(q.isAstray)
 		}
 	}
 }
@@ -98,8 +98,9 @@ func (q *Queue) isAstray(u Unsent) bool {
 	return u.Audience.Astray && q.isNear(u) && q.screen.Kind.IsTerminal()
 }
 
-// shelve moves the kept lines that match to the history, so that the Enter for a later line sends none of them.
-func (q *Queue) shelve(match func(Unsent) bool) {
+// moveKeptToHistory moves the matching kept lines to the prompt's history and reports that to the user, so that the
+// Enter for a later line sends none of them.
+func (q *Queue) moveKeptToHistory(match func(Unsent) bool) {
 	for _, u := range q.takeKept(match) {
 		q.Prompt.remember(u)
 		q.screen.ShowResponse(q.screen.Text("Set aside (Up brings it back): %s", u.Text))
@@ -192,7 +193,7 @@ func (q *Queue) HoldWaiting() (held bool) {
 			q.keep(l.held())
 			held = held || q.isNear(l.held())
 		default:
-			q.shelve(q.isAstray)
+			q.moveKeptToHistory(q.isAstray)
 			q.screen.ShowRefusal(q.screen.Text("Not done: %s", l.Typed))
 		}
 	}

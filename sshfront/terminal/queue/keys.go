@@ -102,7 +102,7 @@ func (q *Queue) Enter(text string) (Unsent, bool) {
 	}
 	// The rows of a pasted direct message stay together. After /quit, the session reports a held line as not sent.
 	if u.Audience.unseen&pasted == 0 && !slash.Parse(text).Quits() {
-		q.shelve(q.isAstray)
+		q.moveKeptToHistory(q.isAstray)
 	}
 	u.Audience.Astray = false
 	return u, true
@@ -113,7 +113,7 @@ func (q *Queue) Interrupt() {
 	if q.isAstray(q.Prompt.line) {
 		q.withdrawReturnedLine()
 	}
-	q.shelve(q.isAstray)
+	q.moveKeptToHistory(q.isAstray)
 	q.Prompt.untouched = false
 	q.Prompt.selected = id.Event{}
 	q.mayRefill = true

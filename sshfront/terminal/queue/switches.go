@@ -123,7 +123,7 @@ func (q *Queue) PushShortcut(key string) {
 // room. The caller must call SetPlace next. Leave returns the drafts that no longer fit.
 func (q *Queue) Leave(joined id.Event) (evicted []Draft) {
 	q.withdrawReturnedLine()
-	q.shelve(func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray })
+	q.moveKeptToHistory(func(u Unsent) bool { return q.isHere(u) && u.Audience.Astray })
 	mayMissItsMessage := func(u Unsent) bool { return q.isHere(u) && isMessageCommand(u.Text) && !u.Target.Picked() }
 	q.SaveToHistory(q.view.Title(), q.takeKept(mayMissItsMessage)...)
 	d := Draft{Place: q.here, Joined: joined, Lines: q.takeKept(q.isHere)}

@@ -26,7 +26,7 @@ type nodeSession struct {
 // size is the size of the terminal, in cells.
 type size struct{ width, height int }
 
-// resumption is what a node needs to continue the terminal.
+// resumption holds the state and the input that the client sends to a node to resume the terminal there.
 type resumption struct {
 	state []byte
 	size  size

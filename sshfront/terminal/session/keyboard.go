@@ -276,8 +276,9 @@ func (k *keyboard) parse(u queue.Unsent, pasted bool) queue.Line {
 	return queue.Line{Line: l, Audience: u.Audience, WasHeld: u.Held}
 }
 
-// detectPaste tells the queue how an entered line arrived, so that the queue can recognize an unbracketed paste. For a
-// pipe it records a direct message, whose text may continue after a carriage return.
+// detectPaste keeps the rest of a direct message with several lines out of the room. On a terminal, it reports to the
+// queue whether the line arrived in a burst, which is the sign of an unbracketed paste. On a pipe, it sets afterDM
+// after a direct message, so that text that follows a carriage return is refused.
 func (k *keyboard) detectPaste(l slash.Line, more bool) {
 	k.afterDM = k.afterDM || (k.kind == clientkind.Pipe && l.Private())
 	if k.kind.IsTerminal() {

@@ -155,7 +155,7 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 		t.screen.ShowSystem(t.pushRenewal(), true)
 		return
 	case e.Kind == turn.TopicSet && e.Place == t.Place:
-		t.Printed.setTopic(e.Text)
+		t.Printed.recordTopicIfChanged(e.Text)
 	case e.Kind == turn.RoomParted && mine && e.Cause != 0:
 		t.bannedRooms[e.Place] = e.Cause == turn.WasBanned
 	case e.Kind == turn.Unbanned && mine:

@@ -31,8 +31,8 @@ func (s *ScrollbackState) recordMention(m *history.Message) {
 	}
 }
 
-// setTopic records a topic and reports whether it differs from the previous one.
-func (s *ScrollbackState) setTopic(text string) bool {
+// recordTopicIfChanged remembers a topic as printed. It returns false if that topic was the last one printed.
+func (s *ScrollbackState) recordTopicIfChanged(text string) bool {
 	was := s.Topic
 	s.Topic = crc32.ChecksumIEEE([]byte(text))
 	return s.Topic != was
@@ -88,7 +88,7 @@ func (t *Timeline) takeChangedTopic() room.Topic {
 			r, _ = st.Rooms().Room(t.Place)
 		}
 	})
-	if !t.Printed.setTopic(r.Topic.Text) {
+	if !t.Printed.recordTopicIfChanged(r.Topic.Text) {
 		return room.Topic{}
 	}
 	return r.Topic
