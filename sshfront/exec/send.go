@@ -39,6 +39,16 @@ const (
 	maxBytesWithoutMessage = 4 << 20
 )
 
+// callState says what has become of a call that --call or a word in TEXT asks for.
+type callState int
+
+const (
+	callNotAsked callState = iota
+	callPending            // --call waits for the first message
+	callMissed             // the call was refused, or its word stands too late in TEXT
+	callMade
+)
+
 // sendCommand holds the state of one invocation of send.
 type sendCommand struct {
 	sendArgs
@@ -53,10 +63,7 @@ type sendCommand struct {
 	sent              int             // number of messages sent by this command
 	skipped           int             // number of messages that an earlier command already sent
 	warned            map[string]bool // warnings that were already printed
-	hasCallWord       bool            // a word in TEXT has asked for a call
-	hasLateCallWord   bool            // a call word stands too late in TEXT
-	hasFirstMessage   bool            // the first message was sent or skipped
-	hasCalled         bool            // the first message has become the call that --call asks for
+	callState         callState
 }
 
 func (c command) send() int {
@@ -67,6 +74,9 @@ func (c command) send() int {
 	s := sendCommand{sendArgs: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxRows: host.MaxRows}, warned: map[string]bool{}}
 	if s.lines {
 		s.packer.MaxRows = 1
+	}
+	if s.call {
+		s.callState = callPending
 	}
 	err := c.withSession(false, func(session *session) error {
 		if err := c.Client.Throttle(c.ctx, ratelimit.Read); err != nil { // charged as a read, so that a command without text uses no message quota
@@ -132,9 +142,9 @@ func (s *sendCommand) reportResult(c command, err error) int {
 		return c.refuse("%v. Only the text before it was sent.", s.packer.Err())
 	case s.packer.EncodingErr() != nil:
 		return c.refuse("the text was sent with \ufffd for the bytes that cannot be read.")
-	case s.call && !s.hasFirstMessage:
+	case s.callState == callPending:
 		return c.refuse("there was no text, so nobody was called.")
-	case s.call && !s.hasCalled, s.hasLateCallWord && !s.hasCallWord:
+	case s.callState == callMissed:
 		return c.refuse("the text was sent, but it has called nobody.")
 	case s.sent+s.skipped == 0:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("there was no text, so nothing was sent."))
@@ -267,16 +277,18 @@ func (s *sendCommand) sendMessage(text string) error {
 	}
 	actor := c.Client.Actor().WithPlace(s.place)
 	before := actor.RoomProperties()
-	asksForCall := s.call && !s.hasFirstMessage
+	asksForCall := s.callState == callPending
 	at, err := s.sender.Send(c.ctx, s.place, text)
 	if err != nil {
 		return err
 	}
 	s.bytesSinceMessage, s.since = 0, time.Time{}
-	s.hasFirstMessage = true
 	if asksForCall { // also if an earlier command has sent the message, so that a retry does not hide a refused call
 		posted, found := c.Client.HistoryReader().Find(s.place, cmp.Or(at, s.sender.SkippedFirst))
-		s.hasCalled = posted.Call || (!found && actor.HasCalled(text, before))
+		s.callState = callMissed
+		if posted.Call || (!found && actor.HasCalled(text, before)) {
+			s.callState = callMade
+		}
 	}
 	if err := s.checkCallWord(text); err != nil {
 		return err
@@ -314,11 +326,15 @@ func (s *sendCommand) checkCallWord(text string) error {
 		return nil
 	}
 	calls, warning := s.session.c.Client.Actor().WithPlace(s.place).Caller().CheckCallWord(text)
-	s.hasCallWord = s.hasCallWord || calls
+	if calls {
+		s.callState = callMade
+	}
 	if warning == "" {
 		return nil
 	}
-	s.hasLateCallWord = true
+	if s.callState != callMade {
+		s.callState = callMissed
+	}
 	return s.warnOnce(warning)
 }
 
