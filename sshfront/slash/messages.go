@@ -138,8 +138,10 @@ func runMsg(c Call) Outcome {
 func runCall(c Call) Outcome {
 	to, _ := cutWord(c.Args)
 	to = strings.ToLower(strings.TrimPrefix(foldWidth(to), "@"))
-	if _, err := c.ResolveRecipient(to); err != nil && (strings.HasPrefix(to, "#") || calls.AddressesWholeRoom(to)) {
-		return c.refusef("/call rings one user. To call a room, write @all and your text in it.")
+	if strings.HasPrefix(to, "#") || calls.AddressesWholeRoom(to) {
+		if _, err := c.ResolveRecipient(to); err != nil { // a user may have such a word as their nickname
+			return c.refusef("/call rings one user. To call a room, write @all and your text in it.")
+		}
 	}
 	return sendToNamedUser(c, chat.Message{Call: true})
 }
