@@ -1,7 +1,8 @@
 // Package bot serves chat bots over the SSH subsystem moniker-json. A bot and its node exchange JSON objects, one per
 // line. docs/bots.md explains the protocol to bot authors, and schema.json describes every object. Package client
 // implements the client side in Go. Package host enforces login access, read access and rate limits. Package chat
-// implements the operations.
+// implements the operations. This package words the errors of the protocol, and package texts says where other
+// sentences belong.
 //
 // # Guarantees
 //

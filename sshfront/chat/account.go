@@ -30,7 +30,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 		grace := texts.RoundedDuration(st.Settings().Span(setting.LeaseGrace))
 		switch {
 		case n.Team:
-			result = lang.New("%s is your nickname in the team, and does not expire.", n.Display)
+			result = texts.TeamNickKept(n.Display)
 		case on:
 			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display,
 				texts.RoundedDuration(st.Settings().Span(setting.RegistrationTTL)))
@@ -71,7 +71,8 @@ func (a Actor) ReleaseNick(name string) (Change, error) {
 	case n.State == lease.Held:
 		return Change{}, newRefusal(fsm.InUse, "Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
 	}
-	return Change{Command: fsm.ReleaseUnusedNick{Key: n.Key}.By, Note: a.fixedNoteFunc("%s is free now.", n.Display)}, nil
+	note := func() string { return texts.NickFreed(a.Lang, n.Display) }
+	return Change{Command: fsm.ReleaseUnusedNick{Key: n.Key}.By, Note: note}, nil
 }
 
 // Ignore adds the owner of a nickname to the actor's ignore list, which hides that user's messages and actions.

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/chat/lookup"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 )
 
@@ -173,7 +174,7 @@ func (a Actor) selectorFilter(c MessageSelector) func(*history.Message) bool {
 func (a Actor) SelectedMessage() (m history.Message, err error) {
 	m = a.recentMessage(a.Target.Pick)
 	if m.Deleted() {
-		return m, newRefusal(fsm.NotThere, "The message that you selected is no longer available.")
+		return m, &Refusal{Code: fsm.NotThere, Phrase: texts.SelectionGone}
 	}
 	return m, nil
 }

@@ -5,6 +5,8 @@
 // The commands send, join, part, tail -f and mentions -f open a session, which operators can list and end. The other
 // commands have no session. They stop as soon as their client loses access to the server.
 //
+// This package words the usage, help and warnings of its commands. Package texts says where other sentences belong.
+//
 // # Files
 //
 //	exec.go      Run, and the exit statuses

@@ -4,6 +4,8 @@
 // propose. Package chat resolves names and decides when to ask the user for confirmation. This package changes no
 // state itself, and does not depend on SSH, terminals or the clock.
 //
+// This package words the usage, help and lists of its commands. Package texts says where other sentences belong.
+//
 // # Adding a command
 //
 // To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for

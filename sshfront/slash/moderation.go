@@ -3,11 +3,9 @@ package slash
 import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
-	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/amount"
-	"moniker/sshfront/text/lang"
 )
 
 // moderationCommands returns the commands for room operators.
@@ -138,40 +136,6 @@ func runKick(c Call, who chat.User, rest string) Outcome {
 		return refuse(errText)
 	}
 	return c.toOutcome(c.Kick(who, reason))
-}
-
-// NewsIn returns the login notices about kicks and bans that the user received while offline. Reasons given by
-// ignored users are omitted.
-func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
-	for _, n := range st.RemovalNotices(who) {
-		var text string
-		switch {
-		case n.Deleted:
-			text = l.Text("An operator has deleted %s, with all its messages", n.Place)
-		case n.Banned && n.ByNick != "":
-			text = l.Text("You were banned from %s by %s", n.Place, n.ByNick)
-		case n.Banned:
-			text = l.Text("You were banned from %s", n.Place)
-		case n.ByNick != "":
-			text = l.Text("You were kicked from %s by %s", n.Place, n.ByNick)
-		default:
-			text = l.Text("You were kicked from %s", n.Place)
-		}
-		switch b, holds := st.ApplicableBan(n.Place, ban.Out, who); {
-		case !n.Banned:
-		case !holds:
-			text = l.Text("%s, and can join it again", text)
-		case b.Until == 0:
-			text = l.Text("%s without an end", text)
-		default:
-			text = l.Text("%s for %s more", text, texts.BanTimeLeft(l, b, st.Time()))
-		}
-		if !st.Profiles().OfUser(who).Ignoring(n.By) {
-			text += texts.ReasonSuffix(l, n.Reason)
-		}
-		all = append(all, text)
-	}
-	return all
 }
 
 // runSlashOp implements /op, which lists the room's operators or makes a user an operator.

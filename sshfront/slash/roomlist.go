@@ -34,7 +34,7 @@ func listRooms(c Call) Outcome {
 	}
 	if c.Drafts != nil {
 		if places := c.Drafts(); len(places) > 0 {
-			text += "\n" + c.wrapText(c.Lang.Text("You have a draft in %s.", texts.JoinWithAnd(c.Lang, places)))
+			text += "\n" + c.wrapText(texts.DraftsIn(c.Lang, texts.JoinWithAnd(c.Lang, places)))
 		}
 	}
 	return answer(c.staleStateWarning() + text)

@@ -34,7 +34,7 @@ func findOwnMessage(c Call, n int, displayOnly bool) (history.Message, error) {
 func findMessageByAuthor(c Call, name string, selector chat.MessageSelector) (history.Message, error) {
 	selector.TooFewText = func(found int) *lang.Phrase {
 		if found == 0 {
-			return lang.New("%s has no message in %s that can be found.", texts.Shorten(name), c.PlaceTitle())
+			return texts.NoMessageBy(name, c.PlaceTitle())
 		}
 		return lang.New("Only %s of %s in %s can be found.", lang.Count(found, "message"), texts.Shorten(name), c.PlaceTitle())
 	}

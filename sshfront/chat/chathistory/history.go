@@ -1,6 +1,7 @@
 // Package chathistory reads the message history on behalf of a user. It is the only front-end package that queries
 // the archive. A Cursor pages through messages, Reader.Get fetches them by ID, and Missing describes the messages
-// that could not be returned.
+// that could not be returned. This package words why they are missing, and package texts says where other sentences
+// belong.
 //
 //   - The user's permissions are checked against the state both before and after each read.
 //   - A page is served from memory if all its messages are known to be in memory, and otherwise from the archive. An

@@ -130,6 +130,40 @@ func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, pre
 	return text
 }
 
+// RemovalNotices returns the login notices about kicks and bans that the user received while offline. Reasons given by
+// ignored users are omitted.
+func RemovalNotices(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
+	for _, n := range st.RemovalNotices(who) {
+		var text string
+		switch {
+		case n.Deleted:
+			text = l.Text("An operator has deleted %s, with all its messages", n.Place)
+		case n.Banned && n.ByNick != "":
+			text = l.Text("You were banned from %s by %s", n.Place, n.ByNick)
+		case n.Banned:
+			text = l.Text("You were banned from %s", n.Place)
+		case n.ByNick != "":
+			text = l.Text("You were kicked from %s by %s", n.Place, n.ByNick)
+		default:
+			text = l.Text("You were kicked from %s", n.Place)
+		}
+		switch b, holds := st.ApplicableBan(n.Place, ban.Out, who); {
+		case !n.Banned:
+		case !holds:
+			text = l.Text("%s, and can join it again", text)
+		case b.Until == 0:
+			text = l.Text("%s without an end", text)
+		default:
+			text = l.Text("%s for %s more", text, BanTimeLeft(l, b, st.Time()))
+		}
+		if !st.Profiles().OfUser(who).Ignoring(n.By) {
+			text += ReasonSuffix(l, n.Reason)
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
 // subjectNick returns the nickname of the user that an event is about.
 func (u User) subjectNick(e *turn.Event) string {
 	name := e.Nick

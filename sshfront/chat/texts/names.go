@@ -177,11 +177,21 @@ func (u User) NickAfter(released bool, err error) string {
 	case err != nil:
 		return u.NickKept()
 	case now.Owner != u.Who:
-		return u.Lang.Text("%s is free now.", name)
+		return NickFreed(u.Lang, name)
 	case now.State == lease.Held && released:
 		return u.Lang.Text("%s stays yours, because another of your sessions uses it.", name)
 	case now.State == lease.Held:
 		return ""
 	}
 	return u.NickKept()
+}
+
+// NickFreed says that the user's nickname has no owner any more.
+func NickFreed(l lang.Lang, name string) string {
+	return l.Text("%s is free now.", name)
+}
+
+// TeamNickKept says that the user's team nickname never expires.
+func TeamNickKept(name string) *lang.Phrase {
+	return lang.New("%s is your nickname in the team, and does not expire.", name)
 }

@@ -1,10 +1,32 @@
-// Package texts formats the user-facing messages for refusals, operator actions and nickname status. Terminals, exec
-// commands and bots all use the same messages. The package only reads the state.
+// Package texts words the decisions of the state machine, and has the sentences that several packages share. It only
+// reads the state.
 //
-//	refusals.go   why the state machine refused a command
-//	names.go      why a nickname claim was refused, and when a nickname expires
-//	events.go     notices about bans, topics, invitations and keys
-//	fragments.go  sentence fragments: lists, reasons and look-alike names
+// # Where a sentence belongs
+//
+// A sentence for the user has one home. Take the first case that applies:
+//
+//  1. Two packages would each have to spell it out. It stands here, and both call it.
+//  2. It words a decision of the state machine, which has no words of its own. It stands here. These decisions are the
+//     meaning of a refusal's code, the end of a session, the fate of a nickname, and a change to a room's properties,
+//     to a user's rights in it or to a user's keys.
+//  3. It stands beside the code that decides to say it, whichever interface prints it. Package chat therefore has the
+//     refusals, questions and results of an operation, and package chathistory says why messages are missing. An
+//     interface has its own usage, help and lists. Package timeline has what a terminal shows unasked, such as the
+//     greeting, joins, leaves and renames.
+//
+// A caller that knows more than a refusal's code says may word that refusal itself, as in the third case. Labels such
+// as "Not sent:" are no sentences, and may be repeated. The errors of the bot protocol are not translated, and stay in
+// package bot. Package lang describes how to translate a new sentence.
+//
+// # Files
+//
+//	refusals.go      why the state machine refused a command
+//	names.go         why a nickname claim was refused, and when a nickname expires
+//	events.go        notices about bans, topics, invitations and keys
+//	notification.go  notifications, and the state of a user's push
+//	readers.go       the readers of a room who are not connected
+//	shared.go        the other sentences that several packages share
+//	fragments.go     sentence fragments: lists, reasons and look-alike names
 package texts
 
 import (
@@ -56,24 +78,6 @@ func FormatRemaining(d id.Duration) string { return render.Left(fsmtime.ToDurati
 
 // FormatCount formats a number with thousands separators.
 func FormatCount(n int) string { return render.Thousands(int64(n)) }
-
-// TerminalSessions returns the given sessions without those that are known to belong to programs.
-func TerminalSessions(st *fsm.State, sessions []id.Session) (all []id.Session) {
-	for _, sid := range sessions {
-		if session, _ := st.Lease().Session(sid); !session.For.Program() {
-			all = append(all, sid)
-		}
-	}
-	return all
-}
-
-// SessionNodeName returns the name of the node that a session is on, or "another node".
-func SessionNodeName(l lang.Lang, st *fsm.State, sid id.Session) string {
-	if _, ok := st.Lease().Incarnation(sid.Incarnation); !ok {
-		return l.Text("another node")
-	}
-	return st.NodeName(sid.Incarnation)
-}
 
 // RoundedDuration formats a rounded duration for use as an argument to lang.Lang.Text.
 func RoundedDuration(d id.Duration) lang.Span { return lang.Span(render.Ago(fsmtime.ToDuration(d))) }

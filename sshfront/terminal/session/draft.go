@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/terminal/queue"
 )
 
@@ -182,7 +183,7 @@ func (d *draftManager) restoreSaved() {
 		s.ShowResponse(s.Text("What you had typed for %s when your connection was lost is in your prompt.", d.timeline.Title()))
 	}
 	if len(elsewhere) > 0 {
-		s.ShowResponse(s.Text("You have a draft in %s.", strings.Join(elsewhere, s.Text(", "))))
+		s.ShowResponse(texts.DraftsIn(s.Prefs.Lang, strings.Join(elsewhere, s.Text(", "))))
 	}
 	if left {
 		s.ShowResponse(s.Text("You have more drafts than a terminal holds. The others wait for your next login."))

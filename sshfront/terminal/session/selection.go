@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/terminal/queue"
 	"moniker/sshfront/terminal/screen"
@@ -143,7 +144,7 @@ func (p *messageSelector) refreshSelection() {
 	if found && isNew {
 		p.announceSelection()
 	} else if p.lost && !isNew { // A new selection gets no notice, because the user may only be browsing the history.
-		p.screen.ShowResponse(p.screen.Text("The message that you selected is no longer available."))
+		p.screen.ShowResponse(texts.SelectionGone.In(p.screen.Prefs.Lang))
 	}
 }
 

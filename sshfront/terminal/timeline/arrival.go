@@ -83,7 +83,7 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 		a.motd = st.Settings().Motd()
 		switch kind {
 		case arrivalLogin:
-			a.notices = slices.Concat(slash.NewsIn(l, st, who), slash.InvitationsIn(l, st, who))
+			a.notices = slices.Concat(texts.RemovalNotices(l, st, who), slash.InvitationsIn(l, st, who))
 			a.unvisited = t.unvisitedDefaultRooms(st, place)
 		case arrivalAfterAbsence:
 			a.notices = slash.InvitationsIn(l, st, who)
@@ -92,9 +92,9 @@ func (t *Timeline) loadArrivalInfo(place string, kind arrivalKind) (a arrivalInf
 			t.bannedRooms[n.Place] = n.Banned // Remember the ban, so that the user is notified when it is lifted.
 		}
 		t.terminals.recordScriptAndBotSessions(st, who)
-		for _, sid := range texts.TerminalSessions(st, st.Lease().Nick(t.user.Nick().Key).Live) {
+		for _, sid := range terminalSessions(st, st.Lease().Nick(t.user.Nick().Key).Live) {
 			if session, _ := st.Lease().Session(sid); sid != mine {
-				a.others = append(a.others, otherTerminal{texts.SessionNodeName(t.screen.Prefs.Lang, st, sid), session.Wall, slash.Silence(st, sid)})
+				a.others = append(a.others, otherTerminal{sessionNodeName(t.screen.Prefs.Lang, st, sid), session.Wall, slash.Silence(st, sid)})
 			}
 		}
 		if !t.user.Client().Reads(st, place) { // The user has just lost access, and the session will switch to another place.
@@ -232,7 +232,7 @@ func (t *Timeline) greeting(a *arrivalInfo, before PreviousLogin) string {
 	case t.user.Actor().HasTeamNick() && s.Kind.IsTerminal():
 		nickname = ""
 	case t.user.Actor().HasTeamNick():
-		nickname = s.Text("%s is your nickname in the team, and does not expire.", name)
+		nickname = texts.TeamNickKept(name).In(s.Prefs.Lang)
 	case a.registrationTTL > 0:
 		nickname = s.Text("You keep your nickname for %s after each visit, and get DMs while offline.", texts.RoundedDuration(a.registrationTTL))
 	}

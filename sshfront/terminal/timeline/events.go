@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/record"
-	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/terminal/screen"
 )
 
@@ -209,7 +208,7 @@ func (t *Timeline) renameNotice(e *turn.Event) string {
 	stillUsesOld := false
 	t.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(e.Identity) {
-			if n := st.Lease().Nick(key); n.Display == e.Old && key != e.Key && len(texts.TerminalSessions(st, n.Live)) > 0 {
+			if n := st.Lease().Nick(key); n.Display == e.Old && key != e.Key && len(terminalSessions(st, n.Live)) > 0 {
 				stillUsesOld = true
 			}
 		}

@@ -9,7 +9,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat/host"
-	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/text/lang"
 )
 
@@ -36,7 +35,7 @@ type terminalTracker struct {
 // ended session before its event is read.
 func (t *terminalTracker) recordScriptAndBotSessions(st *fsm.State, who id.Identity) {
 	all := st.Lease().SessionsOf(who)
-	terminals := texts.TerminalSessions(st, all)
+	terminals := terminalSessions(st, all)
 	for _, sid := range all {
 		if !slices.Contains(terminals, sid) {
 			if t.programs == nil {
@@ -95,7 +94,7 @@ func (t *terminalTracker) terminalLostNotice(l lang.Lang, e *turn.Event, ownSess
 
 // terminalMovedNotice returns a notice that another terminal of the user has abandoned its session.
 func (t *terminalTracker) terminalMovedNotice(l lang.Lang, e *turn.Event) string {
-	node := fsm.Query(t.host.View, func(st *fsm.State) string { return texts.SessionNodeName(l, st, e.Session) })
+	node := fsm.Query(t.host.View, func(st *fsm.State) string { return sessionNodeName(l, st, e.Session) })
 	return l.Text("Your terminal on %s has moved.", node)
 }
 
@@ -106,11 +105,29 @@ func (t *terminalTracker) terminalReconnectedNotice(l lang.Lang, e *turn.Event) 
 	node := ""
 	t.host.View(func(st *fsm.State) {
 		inc, _ := st.Lease().Incarnation(e.Session.Incarnation)
-		at, node = inc.Node, texts.SessionNodeName(l, st, e.Session)
+		at, node = inc.Node, sessionNodeName(l, st, e.Session)
 	})
 	if !t.lostNodes[at] {
 		return ""
 	}
 	delete(t.lostNodes, at)
 	return l.Text("A terminal of yours on %s is back.", node)
+}
+
+// terminalSessions returns the given sessions without those that are known to belong to programs.
+func terminalSessions(st *fsm.State, sessions []id.Session) (all []id.Session) {
+	for _, sid := range sessions {
+		if session, _ := st.Lease().Session(sid); !session.For.Program() {
+			all = append(all, sid)
+		}
+	}
+	return all
+}
+
+// sessionNodeName returns the name of the node that a session is on, or "another node".
+func sessionNodeName(l lang.Lang, st *fsm.State, sid id.Session) string {
+	if _, ok := st.Lease().Incarnation(sid.Incarnation); !ok {
+		return l.Text("another node")
+	}
+	return st.NodeName(sid.Incarnation)
 }

@@ -2,6 +2,8 @@
 // current place, what they have been shown, and what is unread in other places. Events come from a delivery.Reader, which
 // enforces what the user may read. The package does not handle input, and package reading decides what is read.
 //
+// This package words the greeting, joins, leaves and renames. Package texts says where other sentences belong.
+//
 //	timeline.go       reads the feed and handles gaps in it
 //	gap.go            counts the messages in a gap
 //	events.go         renders each kind of event
