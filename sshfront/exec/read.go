@@ -272,7 +272,7 @@ func (r *readCommand) showHealth() (shown bool, err error) {
 	case over:
 		return true, r.printNotice(notice{Event: eventServing, phrase: lang.New("%s has a majority again.", node.NodeName)})
 	case r.mentions && was.Level > 0 && time.Since(r.outage.Began) >= noMajorityTimeout:
-		return true, &host.End{Cause: host.Unreachable, Text: r.c.Client.Lang().Text("%s has been cut off for too long. Connect to another node.", node.NodeName)}
+		return true, &host.End{Cause: host.Unreachable, Text: texts.CutOffTooLong(r.c.Client.Lang(), node.NodeName)}
 	}
 	return false, nil
 }

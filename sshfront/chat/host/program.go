@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
+	"moniker/sshfront/chat/texts"
 )
 
 // Exec commands and bots have no human who could decide how to handle a failure. They therefore block on login, and
@@ -56,7 +57,7 @@ func (a *Attachment) Check() error {
 		}
 		return end
 	case h.Health().State == Lost:
-		return &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has been cut off for too long. Connect to another node.", h.NodeName)}
+		return &End{Cause: Unreachable, Text: texts.CutOffTooLong(a.client.Lang(), h.NodeName)}
 	case holds.Attached || holds.Refused == nil:
 		return nil
 	case holds.Refused.Code == fsm.NoSession:

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/users"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/text/fsmtime"
 )
@@ -110,7 +111,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 			s.Note = change.Note
 			return a.Event, nil
 		case a.Code == fsm.NotThere:
-			return id.Event{}, host.Refusal(actor.Lang.Text("The message that you reply to is no longer available."))
+			return id.Event{}, host.Refusal(texts.RepliedMessageGone.In(actor.Lang))
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, host.Refusal(s.user.Texts().Refused(a))
 		default: // the room is in slow mode

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/reconnect"
 	"moniker/sshfront/terminal/line"
 	"moniker/sshfront/text/lang"
@@ -165,7 +166,7 @@ func (e *offlineEditor) clearAndPrintUnsent(typed Typed) {
 	}
 	for _, unsent := range typed.Lines {
 		if unsent.Key == "" {
-			show(e.lang.Text("It is not known whether this was sent: %s", unsent.Text))
+			show(texts.MaybeSent(e.lang, unsent.Text))
 		}
 	}
 	unsent := slices.Concat(typed.Back, e.unsent)

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/propose"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/limit/ratelimit"
 	"moniker/sshfront/slash"
 	"moniker/sshfront/text/lang"
@@ -293,7 +294,7 @@ func (r *lineRunner) handleResult(p proposal, a fsm.Answer, err error) {
 		r.queue.Requeue()
 		r.lifecycle.finish(endOutcomeUnknown)
 	case err != nil:
-		r.screen.ShowRefusal(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
+		r.screen.ShowRefusal(texts.MaybeSent(r.screen.Prefs.Lang, p.line.Typed))
 		r.outcomeUnknown = true
 		r.places.handleFailedCommand(p.line)
 	case ok && step.NextStep != nil:
@@ -374,7 +375,7 @@ func (r *lineRunner) handleRefusal(p proposal, a fsm.Answer) {
 	case plain && (partnerGone || isWriteDenied(a.Code) || u.Renamed(a)):
 		r.returnRefusedLineToPrompt(p.line, u.Refused(a), false)
 	case plain && a.Code == fsm.NotThere:
-		r.returnRefusedLineToPrompt(p.line, r.screen.Text("The message that you reply to is no longer available."), false)
+		r.returnRefusedLineToPrompt(p.line, texts.RepliedMessageGone.In(r.screen.Prefs.Lang), false)
 	case p.message:
 		r.screen.ShowUnsent(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 		r.queue.HasDropped = true

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/sshfront/chat/clientkind"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/chat/texts"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/terminal/screen"
 )
@@ -102,7 +103,7 @@ func (s *shutdown) showUnsent() {
 	}
 	busy := q.Busy() && (named || (!stopped && !s.lifecycle.isClientAway())) // A login in flight is not reported as a command.
 	if q.InFlightMessage() != "" {
-		s.screen.ShowRefusal(s.screen.Text("It is not known whether this was sent: %s", q.InFlightMessage()))
+		s.screen.ShowRefusal(texts.MaybeSent(s.screen.Prefs.Lang, q.InFlightMessage()))
 	} else if busy {
 		s.screen.ShowRefusal(s.screen.Text("It is not known whether your last command was done."))
 	}
