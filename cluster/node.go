@@ -221,49 +221,65 @@ func (n *Node) setUpMembership(c Config) (err error) {
 	return err
 }
 
-// backgroundLoops returns the functions that Run starts, each in its own goroutine. They return when ctx ends.
+// backgroundLoops returns the functions that Run starts, each in its own goroutine. They return when ctx ends. Their
+// order is only for the reader, because Run starts and stops all of them together.
 func (n *Node) backgroundLoops(ctx context.Context) []func() {
 	others := archiver.Others{View: n.view, Timing: n.timing, Peers: n.peers, Read: n.reader.Read, Log: n.store.Log, Snapshots: n.store.Snapshots}
 	return []func(){
+		// These loops carry a nickname from its claim to its release or expiry.
+		func() { n.stream.Run(ctx, n.forwarder) }, // sends claims, releases and other commands to the leader
+		func() { n.leadership.Run(ctx) },          // on the leader, puts commands and cluster time into the log
+		func() { n.machine.Run(ctx) },             // wakes the sessions when applied entries have new events
+		func() { n.renewer.Run(ctx) },             // renews the node's lease, which holds its users' nicknames
+		func() { n.health.Run(ctx) },              // stops the node from acting for users if that lease may have expired
+
+		// These loops connect the node to the other nodes.
 		func() {
 			if err := n.port.Run(ctx); err != nil {
 				n.env.Halt(fmt.Errorf("the port for other nodes failed: %w", err))
 			}
 		},
-		func() { n.store.Watch(ctx) },
-		func() { n.disk.Run(ctx, n.machine.Changed) },
-		func() { n.machine.Run(ctx) },
-		func() { n.machine.TakeSnapshots(ctx, n.snapshots) },
-		func() { n.scrubber.Run(ctx) },
-		func() { n.view.WatchLeader(ctx, n.onLeaderChanged) },
+		func() { n.trans.Run(ctx) },
+		func() { n.authorizer.Run(ctx) },
+		func() { n.discovery.Run(ctx, func() bool { return n.Health().State == Serving }) },
 		func() { n.peers.PersistAddresses(ctx, n.store.Write) },
+
+		// These loops follow the leader, and replace a leader that has failed.
+		func() { n.view.WatchLeader(ctx, n.onLeaderChanged) },
+		func() { n.failover.Run(ctx) },
+		func() { n.failover.RunAsOutgoingVoter(ctx) },
+		func() { n.reachability.Run(ctx) },
+		func() { n.timeouts.Run(ctx) },
+
+		// These loops measure the disk and the other nodes, and log what operators need to know.
+		func() { n.disk.Run(ctx, n.machine.Changed) },
+		func() { n.survey.Run(ctx, n.onPeersMeasured) },
+		func() { n.survey.RunRefreshes(ctx) },
+		func() { membership.LogDepartures(ctx, n.env, n.view, n.machine) },
+
+		// These loops stop a node that cannot trust its store or its state.
+		func() { n.store.Watch(ctx) },
+		func() { n.divergence.Run(ctx, n.exitAndHandOver) },
+		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
+
+		// These loops store the state and the messages.
+		func() { n.machine.TakeSnapshots(ctx, n.snapshots) },
 		func() { n.archiver.Run(ctx) },
 		func() { n.archiver.RunBackfill(ctx, others) },
 		func() { n.archiver.MonitorBackpressure(ctx, others, n.seats.Backpressure.SetReason) },
-		func() { n.authorizer.Run(ctx) },
-		func() { n.trans.Run(ctx) },
-		func() { n.timeouts.Run(ctx) },
-		func() { n.failover.Run(ctx) },
-		func() { n.failover.RunAsOutgoingVoter(ctx) },
-		func() { n.leadership.Run(ctx) },
-		func() { n.reachability.Run(ctx) },
-		func() { n.stream.Run(ctx, n.forwarder) },
-		func() { n.renewer.Run(ctx) },
-		func() { n.health.Run(ctx) },
+
+		// These loops erase messages.
 		func() { n.expirer.Run(ctx) },
 		func() { n.erasedCounter.Run(ctx, n.store.Write) },
-		func() { n.divergence.Run(ctx, n.exitAndHandOver) },
-		func() { n.witness.SavePeriodically(ctx, n.view.IsMember, n.store.Write) },
-		func() { n.survey.Run(ctx, n.onPeersMeasured) },
-		func() { n.survey.RunRefreshes(ctx) },
-		func() { n.secrets.Run(ctx) },
-		func() { n.upgrade.RaiseOldData(ctx, n.env) },
+		func() { n.scrubber.Run(ctx) },
+
+		// These loops let nodes join, upgrade and leave.
 		func() { n.readiness.Run(ctx) },
 		func() { n.readiness.WatchSharedConfig(ctx) },
+		func() { n.secrets.Run(ctx) },
 		func() { n.reconciler.Run(ctx) },
+		func() { n.upgrade.RaiseOldData(ctx, n.env) },
 		func() { n.removal.Run(ctx) },
-		func() { n.discovery.Run(ctx, func() bool { return n.Health().State == Serving }) },
-		func() { membership.LogDepartures(ctx, n.env, n.view, n.machine) },
 	}
 }
 
