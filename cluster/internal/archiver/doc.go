@@ -12,19 +12,44 @@
 //     log.
 //   - A reader sees every change that was visible through View. It gets no rows older than the end of a gap, because
 //     an entry in the gap may have erased them. A hole does not hide other rows.
-//   - A gap or hole is unfillable once every member has reported that neither its archive nor its log has the
-//     entries. An unfillable range blocks nothing else. It remains until a backup fills it or an operator accepts the
-//     loss.
+//   - An unfillable range blocks nothing else.
+//
+// # Missing ranges
+//
+// Five sets of log ranges say what an archive lacks. The store keeps three of them, in archival.Coverage. Gaps may lack
+// rows and erasures, Holes lack only rows, and Lost has the ranges whose loss was accepted. The other two are marks on
+// gaps and holes, and exist only in memory. Sought is not in this node's log. Unfillable is the part of Sought that no
+// member has completely. While a damaged store waits for its repair, the node reports the whole log as a gap.
+//
+// In this table, "none" means that a range is in no set. A range loses both marks when it is neither a gap nor a hole.
+//
+//	when                                              from                to               see
+//	the queue is full, or a snapshot skips entries    none                Gaps             addGapLocked
+//	damage may have undone an erasure or an edit      any                 also Gaps        rebuildIfDamaged
+//	other damage has destroyed rows                   any                 also Holes       rebuildIfDamaged
+//
+//	a member has the range                            Gaps, Holes         none             runRound
+//	this node replays the range from its log          Gaps, Holes         none             replayGap
+//	copied records restore what damage destroyed      Gaps, Holes         none             writeBatch
+//	a backup has the range                            Gaps, Holes, Lost   none             Import
+//	a member without other gaps has the range         Lost                none             recoverLostLoop
+//
+//	this node's log lacks the range                   Gaps, Holes         also Sought      replayGap
+//	the range is in Sought on every other member      Sought              also Unfillable  findUnfillable
+//	a member reports that it has the range after all  Unfillable          Sought           pollPeers
+//	the node restarts, or finds damage                Sought, Unfillable  no mark          requestRepairIfDamaged
+//
+//	a member or a backup has only a hole there        unfillable Gaps     Holes            adoptHolesAndLosses
+//	an operator accepts the loss                      Unfillable          Lost             AcceptLoss
+//	a backup has the range in Lost                    Unfillable          Lost             Import
+//	a member has it in Lost, and no member has it     Sought              Lost             salvageFromPeers
 //
 // # Backfilling
 //
-// A gap may lack erasures, whereas a hole lacks only rows. Both are filled from these sources, in order:
-//
-//   - A member that has the entries sends their rows and erasures in pages. A page omits rows that have changed
-//     since, so it counts only once this node has applied as much as that member.
-//   - The node replays its own log into a second state.
-//   - The node merges what the other members have left, and finally its own state. Two damaged archives often have
-//     everything between them.
+// A round asks the members first, and then replays the log into a second state. A member sends rows and erasures in
+// pages. A page omits rows that have changed since, so it counts only once this node has applied as much as that
+// member. Before a range becomes unfillable, the node merges what the other members have left of it, and finally its
+// own state. Two damaged archives often have everything between them.
 //
 // Entries without events, such as lease renewals, cause no write, because the log restores their coverage after a
 // crash. That coverage is stored before a snapshot, when the node stops, and while a member's archive fails or lacks
