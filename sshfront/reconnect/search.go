@@ -56,11 +56,12 @@ func Persist[T io.Closer](ctx context.Context, nodes []string, dial Dial[T], wai
 	}()
 	begin := func(i int, delay time.Duration) {
 		running.Go(func() {
-			a := attempt[T]{index: i, err: sleep(ctx, delay)}
-			if a.err == nil {
-				a.conn, a.err = dial(ctx, nodes[i])
+			if delay > 0 && !Sleep(ctx, delay) {
+				results <- attempt[T]{index: i, err: ctx.Err()}
+				return
 			}
-			results <- a
+			conn, err := dial(ctx, nodes[i])
+			results <- attempt[T]{index: i, conn: conn, err: err}
 		})
 	}
 
@@ -122,15 +123,13 @@ func withoutError(nodes []string, errs []error) (rest []string) {
 	return rest
 }
 
-// sleep waits for d, unless ctx ends first. It does not look at ctx if d is zero.
-func sleep(ctx context.Context, d time.Duration) error {
-	if d == 0 {
-		return nil
+// Sleep waits for d, or until ctx ends. It returns false if ctx has ended.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
+	return ctx.Err() == nil
 }

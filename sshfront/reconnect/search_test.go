@@ -30,12 +30,12 @@ func (f *fakeNodes) dial(ctx context.Context, node string) (fakeConn, error) {
 	case "down":
 		return fakeConn{}, errors.New("refused")
 	case "dark":
-		_ = sleep(ctx, 5*time.Second)
+		Sleep(ctx, 5*time.Second)
 		return fakeConn{}, errors.New("timed out")
 	case "late": // its login completes just when the search ends
 		<-ctx.Done()
 	case "slow":
-		_ = sleep(ctx, 2*time.Second)
+		Sleep(ctx, 2*time.Second)
 	}
 	f.open.Add(1)
 	return fakeConn{node, &f.open}, nil

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/reconnect"
 	"moniker/test/support/fake"
 	"moniker/test/support/testkey"
 )
@@ -135,7 +136,7 @@ func (s *sshCluster) serveBot(node string, ch ssh.Channel) {
 			return
 		}
 		s.record(&s.log, node+" "+r.Do)
-		if !sleep(s.Context(), time.Duration(s.delay.Load())) {
+		if !reconnect.Sleep(s.Context(), time.Duration(s.delay.Load())) {
 			return
 		}
 		if r.Do == "hello" {

@@ -49,7 +49,7 @@ func (l *reconnectLoop) withSlowNodesLast(nodes []string) []string {
 
 // beginRound waits until the next round is due, and returns it. The round has no nodes if ctx ends first.
 func (l *reconnectLoop) beginRound(ctx context.Context) *round {
-	if !sleep(ctx, time.Until(l.nextRound)) {
+	if !reconnect.Sleep(ctx, time.Until(l.nextRound)) {
 		return &round{}
 	}
 	l.nextRound = time.Now().Add(reconnectInterval)
@@ -130,7 +130,7 @@ func (c *Client) watch(ctx context.Context, p pinger, silent chan<- (<-chan stru
 
 // awaitNextPing waits until a ping is due. It returns false if ctx ends first.
 func (c *Client) awaitNextPing(ctx context.Context) bool {
-	if !sleep(ctx, busyPingInterval) {
+	if !reconnect.Sleep(ctx, busyPingInterval) {
 		return false
 	}
 	select {
@@ -166,7 +166,7 @@ func (c *connection) handleSilence(answered <-chan struct{}) error {
 		found = c.dialFirst(ctx, c.beginRound(ctx))
 	}
 	if c.hasCall(func(pc *pendingCall) bool { return pc.written && pc.Do == "command" }) {
-		sleep(ctx, commandGrace)
+		reconnect.Sleep(ctx, commandGrace)
 	}
 	select {
 	case <-answered:
@@ -181,15 +181,4 @@ func (c *connection) handleSilence(answered <-chan struct{}) error {
 		c.successor = found
 		return errNoAnswer
 	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
-	}
-	return ctx.Err() == nil
 }
