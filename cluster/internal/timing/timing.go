@@ -25,8 +25,7 @@ const (
 // Timing holds one node's latency measurements and the timeouts derived from them. Its methods are safe for
 // concurrent use.
 type Timing struct {
-	election atomic.Int64 // how long an election may take, a time.Duration; zero if the cluster is fast
-	voting   atomic.Int64 // how long the part of it after the pre-vote may take, a time.Duration
+	step atomic.Int64 // how long one of the electionSteps may take, a time.Duration
 
 	mu     sync.Mutex
 	writes sampleWindow // recent write latencies of this node's disk
@@ -133,12 +132,20 @@ func (t *Timing) UpdateTimeouts(self id.Node, voters []id.Node) {
 		step = max(step, t.nodes[last].replicationLatency())
 		t.mu.Unlock()
 	}
-	d := min(electionSteps*step, maxElection)
-	if d <= FastTimeout {
-		d = 0
+	t.step.Store(int64(step))
+}
+
+// durationOfSteps returns how long n steps of an election may take.
+func (t *Timing) durationOfSteps(n int64) time.Duration {
+	return min(time.Duration(n*t.step.Load()), maxElection)
+}
+
+// slowElection returns how long an election may take, or zero if the cluster is fast.
+func (t *Timing) slowElection() time.Duration {
+	if d := t.durationOfSteps(electionSteps); d > FastTimeout {
+		return d
 	}
-	t.election.Store(int64(d))
-	t.voting.Store(int64(min(votingSteps*step, maxElection)))
+	return 0
 }
 
 // replicationLatency estimates how long it takes to send an entry to the peer and have it stored. It uses the minimum
@@ -180,18 +187,18 @@ func (t *Timing) votersByLatencyLocked(self id.Node, voters []id.Node) []id.Node
 // AdjustTimeout adapts a timeout that was chosen for a fast cluster. It returns limit unchanged, or a longer duration
 // if the cluster is slow.
 func (t *Timing) AdjustTimeout(limit time.Duration) time.Duration {
-	return max(limit, time.Duration(t.election.Load()))
+	return max(limit, t.slowElection())
 }
 
 // VotingTimeout returns how long a candidate must wait for its votes. Raft restarts its timer after the pre-vote. A
 // longer timeout would delay the next attempt, because a candidate also waits this long if it is refused.
 func (t *Timing) VotingTimeout() time.Duration {
-	return max(FastTimeout, time.Duration(t.voting.Load()))
+	return max(FastTimeout, t.durationOfSteps(votingSteps))
 }
 
 // ContactTimeout returns how long a leader and its followers may go without hearing from each other. It returns zero
 // if the cluster is fast.
-func (t *Timing) ContactTimeout() time.Duration { return time.Duration(t.election.Load()) / 2 }
+func (t *Timing) ContactTimeout() time.Duration { return t.slowElection() / 2 }
 
 // PeerLatency returns a peer's minimum recent round-trip time and its typical disk write latency.
 func (t *Timing) PeerLatency(node id.Node) (roundTrip, write time.Duration) {

@@ -34,7 +34,7 @@ func TestTimeoutsAreDerivedFromFastestMajority(t *testing.T) {
 		}
 		p.RecordRespondingNodes(answered)
 		p.UpdateTimeouts("me", nodes)
-		if got := time.Duration(p.election.Load()); got != c.want {
+		if got := p.slowElection(); got != c.want {
 			t.Errorf("%s: an election may take %v, want %v", c.what, got, c.want)
 		}
 	}
