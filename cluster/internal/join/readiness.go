@@ -59,8 +59,7 @@ type Readiness struct {
 // NewReadiness returns a Readiness. It must be called before raft is started on the store.
 //
 // If levelUnknown is set, the cluster may be below fsm.Oldest, and the node admits no users until its state has that
-// level. The state alone cannot decide this, because it is at level 1 after each start without a snapshot. Otherwise,
-// if shared.Peers is empty, the node admits users from the start.
+// level. The state alone cannot decide this, because it is at level 1 after each start without a snapshot.
 func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared Shared, s *store.Store, levelUnknown bool) (*Readiness, error) {
 	r := &Readiness{
 		env: env, view: v, machine: m, cluster: c, shared: shared, store: s, levelUnknown: levelUnknown,
@@ -75,7 +74,7 @@ func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, sh
 	}
 	mark, _ := s.Stable.GetUint64([]byte(newNodeKey)) // ignore the error, because most stores do not have the key
 	r.isNew = mark == 1
-	if len(shared.Peers) == 0 && !levelUnknown {
+	if r.admitsBeforeReady() {
 		r.admitsUsers.Set()
 		if !r.isNew {
 			r.ready = env.Ready
@@ -83,6 +82,10 @@ func NewReadiness(env *base.Env, v *view.View, m *replica.Machine, c Cluster, sh
 	}
 	return r, nil
 }
+
+// admitsBeforeReady reports whether the node may admit users although it is not ready. A node without Shared.Peers may
+// do so once the feature level is known.
+func (r *Readiness) admitsBeforeReady() bool { return len(r.shared.Peers) == 0 && !r.AwaitsLevel() }
 
 // AdmitsUsers returns a latch that is set when the node may admit users.
 func (r *Readiness) AdmitsUsers() *base.Latch { return r.admitsUsers }
@@ -112,7 +115,7 @@ func (r *Readiness) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; base.Sleep(ctx, readinessPollInterval) {
 		reason := r.notReadyReason()
 		r.waitReason.Store(reason)
-		if len(r.shared.Peers) == 0 && !r.AwaitsLevel() {
+		if r.admitsBeforeReady() {
 			r.admitsUsers.Set()
 		}
 		// a successful linearizable read proves that a recent promotion is committed
