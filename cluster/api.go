@@ -90,13 +90,13 @@ func (n *Node) Counts() Counts {
 		TimesLeading: n.leadership.ElectionsWon(), Failovers: n.failover.CampaignCount(),
 		IncarnationsLost: n.renewer.IncarnationsLost(), ReadsConfirmed: n.reader.ReadCount(),
 		SnapshotsInstalled: n.snapshotsInstalled.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
-		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), HealthState: healthGauge(n.Health().State),
+		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), HealthState: HealthGauge(n.Health().State),
 		Leads: boolGauge(leads && n.leadership.IsLeading()), Ready: boolGauge(n.readiness.Ready().IsSet()), HasLeader: boolGauge(hasLeader),
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
 		ClockAhead: n.survey.LocalClockOffset().Milliseconds(),
 	}
 	if n.readiness.AwaitsLevel() { // the node may have a lease, but it serves no user
-		c.HealthState = healthGauge(Starting)
+		c.HealthState = HealthGauge(Starting)
 	}
 	up, lag := n.survey.VotersUpAndLag()
 	c.VotersUp, c.Lag = int64(up), lag.Milliseconds()

@@ -22,7 +22,7 @@ type Counts struct {
 	OutboxPending  int64 // commands in the stream that are not applied yet
 	Sessions       int64 // user sessions on this node
 	Leads          int64 // 1 while this node leads, else 0
-	HealthState    int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
+	HealthState    int64 // the HealthGauge of the node's health state
 	Term           int64 // raft's term, as this node knows it
 	Ready          int64 // 1 once the node has become ready (see Node.Ready), else 0
 	Level          int64 // the cluster's feature level, as this node knows it
@@ -42,8 +42,8 @@ type Counts struct {
 	DiskStalled     int64 // milliseconds for which this node has not served because its disk was stalled
 }
 
-// healthGauge converts a health state to its metric value. Existing values must never be renumbered.
-func healthGauge(s HealthState) int64 {
+// HealthGauge converts a health state to its metric value. Existing values must never be renumbered.
+func HealthGauge(s HealthState) int64 {
 	switch s {
 	case Serving:
 		return 0

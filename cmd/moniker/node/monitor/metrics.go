@@ -19,17 +19,11 @@ func AddNodeMetrics(e *Exporter, n *cluster.Node, dir, clusterID, release string
 	e.Add(func() []Metric { return []Metric{info} })
 }
 
-// These are values of moniker_standing.
-const (
-	healthServing  = 0
-	healthStarting = 4
-)
-
 // withSuspension reports a serving node as starting while logins are suspended, so that the alert for a node that
 // cannot serve its users rings.
 func withSuspension(c cluster.Counts, view func(func(*fsm.State))) cluster.Counts {
-	if c.HealthState == healthServing && fsm.Query(view, (*fsm.State).LoginsSuspended) {
-		c.HealthState = healthStarting
+	if c.HealthState == cluster.HealthGauge(cluster.Serving) && fsm.Query(view, (*fsm.State).LoginsSuspended) {
+		c.HealthState = cluster.HealthGauge(cluster.Starting)
 	}
 	return c
 }
