@@ -164,13 +164,7 @@ func (c *call) statusCommand() *cobra.Command {
 		if err := c.showStatus(ctx, s, suspended); err != nil || !strict {
 			return err
 		}
-		if s.Level < fsm.Oldest {
-			return c.unconvertedError(s)
-		}
-		if suspended {
-			return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + accesstext.Suspension + ".", Do: strings.Join(accesstext.Resume(adminCommand), "\n")}
-		}
-		return degradedError(s)
+		return c.strictError(s, suspended)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "for monitoring: if there is no majority, report only that and exit with 3")
 	cmd.Flags().BoolVar(&strict, "strict", false,
@@ -196,18 +190,67 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	return nil
 }
 
+// condition is the worst problem of a cluster. `status --strict` and the JSON of `status` both report it.
+type condition int
+
+// The conditions are listed from the worst to the best.
+const (
+	noQuorum condition = iota
+	dataUnconverted
+	loginsSuspended
+	votersDegraded
+	onlyServicesFail // the nodes are healthy, but backups or pushes fail
+	allWell
+)
+
+func conditionOf(s cluster.Status, suspended bool) condition {
+	switch {
+	case !s.Quorum:
+		return noQuorum
+	case s.Level < fsm.Oldest:
+		return dataUnconverted
+	case suspended:
+		return loginsSuspended
+	case len(s.Degraded()) > 0:
+		return votersDegraded
+	case describeFailingServices(s) != "":
+		return onlyServicesFail
+	}
+	return allWell
+}
+
+// strictError returns the error that `status --strict` reports, or nil if the cluster has no problem.
+func (c *call) strictError(s cluster.Status, suspended bool) error {
+	switch conditionOf(s, suspended) {
+	case noQuorum:
+		return noQuorumError(s)
+	case dataUnconverted:
+		return c.unconvertedError(s)
+	case loginsSuspended:
+		return degradedError(accesstext.Suspension, strings.Join(accesstext.Resume(adminCommand), "\n"))
+	case votersDegraded:
+		return degradedError(describeDegradedVoters(s), degradedVotersHint(s))
+	case onlyServicesFail:
+		return degradedError("only "+describeFailingServices(s), "All voters are healthy, so this need not delay a restart or an upgrade.")
+	}
+	return nil
+}
+
+func degradedError(problem, hint string) error {
+	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + problem + ".", Do: hint}
+}
+
 // unconvertedError returns the error that `status --strict` reports while this node's state is below fsm.Oldest.
 func (c *call) unconvertedError(s cluster.Status) error {
 	problem := oldDataProblem
 	if !c.hasCaughtUp() {
 		problem = s.Self + " has not caught up since its start"
 	}
-	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + problem + ".", Do: strings.TrimSpace(admissionLine(s))}
+	return degradedError(problem, strings.TrimSpace(admissionLine(s)))
 }
 
-// degradedError returns the error that `status --strict` reports, or nil if all voters are healthy, and neither
-// backups nor pushes fail.
-func degradedError(s cluster.Status) error {
+// describeDegradedVoters returns the problem of each degraded voter, followed by the services that fail.
+func describeDegradedVoters(s cluster.Status) string {
 	var problems []string
 	for _, n := range s.Degraded() {
 		switch {
@@ -227,21 +270,15 @@ func degradedError(s cluster.Status) error {
 			problems = append(problems, "the archive of "+n.Name+" "+archivetext.DescribeProblem(*n.Archive))
 		}
 	}
-	if failing := failingServices(s); len(failing) > 0 {
-		problem := strings.Join(failing, ", and ")
-		if len(problems) == 0 {
-			problem = "only " + problem
-		}
-		problems = append(problems, problem)
+	if failing := describeFailingServices(s); failing != "" {
+		problems = append(problems, failing)
 	}
-	if len(problems) == 0 {
-		return nil
-	}
-	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(problems, ", ") + ".", Do: degradedHint(s)}
+	return strings.Join(problems, ", ")
 }
 
-// failingServices describes the failures that degrade the cluster, but leave its nodes healthy.
-func failingServices(s cluster.Status) (failing []string) {
+// describeFailingServices returns the failures that degrade the cluster but leave its nodes healthy, or "".
+func describeFailingServices(s cluster.Status) string {
+	var failing []string
 	for _, f := range []struct {
 		what  string
 		nodes []string
@@ -254,14 +291,12 @@ func failingServices(s cluster.Status) (failing []string) {
 			failing = append(failing, f.what+" on "+strings.Join(f.nodes, ", "))
 		}
 	}
-	return failing
+	return strings.Join(failing, ", and ")
 }
 
-// degradedHint returns the advice that `status --strict` prints for a degraded cluster.
-func degradedHint(s cluster.Status) string {
+// degradedVotersHint returns the advice that `status --strict` prints if voters are degraded.
+func degradedVotersHint(s cluster.Status) string {
 	switch voters := s.Degraded(); {
-	case len(voters) == 0:
-		return "All voters are healthy, so this need not delay a restart or an upgrade."
 	case s.RefusesMessages:
 		return "New messages are refused. " + diskAdvice
 	case slices.ContainsFunc(voters, func(n cluster.NodeStatus) bool { return n.Archive != nil && len(n.Archive.Unfillable) > 0 }):
@@ -314,13 +349,13 @@ func lostVotersBlockingQuorum(s cluster.Status) (gone []string) {
 
 func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 	possible, _, behind := s.Levels()
-	healthy := s.Quorum && s.Level >= fsm.Oldest && !suspended && len(s.Degraded()) == 0
-	degraded := !healthy || len(failingServices(s)) > 0
+	worst := conditionOf(s, suspended)
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: degraded, NodesHealthy: healthy, OnlyBackupsFail: degraded && healthy, RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
+		Degraded: worst != allWell, NodesHealthy: worst >= onlyServicesFail, OnlyBackupsFail: worst == onlyServicesFail,
+		RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
 	if c := s.Others.Caller; c != nil {
