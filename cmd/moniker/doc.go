@@ -7,8 +7,9 @@
 //
 // The directory cli has what all subcommands share:
 //
-//	cli                 help, usage errors, exit statuses, questions, and the host names of a card
+//	cli                 help, usage errors, exit statuses and questions
 //	cli/cmdio           the standard streams, and inputs that may be a file
+//	cli/advertised      the SSH addresses that nodes advertise, and their names on a card
 //	cli/accesstext      the texts about who may log in
 //	cli/archivetext     the texts about the archive
 //

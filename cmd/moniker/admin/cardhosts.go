@@ -3,15 +3,13 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
-	"regexp"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/advertised"
 )
 
 const (
@@ -33,26 +31,6 @@ type cardHostJSON struct {
 	advertised string // the host name or IP address from which Name is made
 }
 
-// plainHostName matches the host names that are neither a pattern in ssh_config, nor an option or syntax in a shell.
-var plainHostName = regexp.MustCompile(`^\w[\w.-]*$`)
-
-// splitAdvertised returns the parts of an advertised address. ip is valid if the name is an IP address. ok is false if
-// the address must not appear on a card.
-func splitAdvertised(address string) (name string, ip netip.Addr, port uint16, ok bool) {
-	name, digits, err := net.SplitHostPort(address)
-	number, portErr := strconv.ParseUint(digits, 10, 16)
-	if err != nil || portErr != nil || number == 0 {
-		return "", ip, 0, false
-	}
-	if ip, err = netip.ParseAddr(name); err == nil {
-		return name, ip, uint16(number), isRemoteAddress(ip) || (ip.IsLoopback() && ip.Zone() == "")
-	}
-	return name, ip, uint16(number), plainHostName.MatchString(name)
-}
-
-// isRemoteAddress reports whether ip can lead another machine to a node. Private addresses can.
-func isRemoteAddress(ip netip.Addr) bool { return ip.IsGlobalUnicast() && ip.Zone() == "" }
-
 // lookUpNames resolves the advertised names side by side. A name whose lookup fails has no addresses.
 func lookUpNames(ctx context.Context, r Resolver, nodes []advertisedNode) map[string][]netip.Addr {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
@@ -61,15 +39,15 @@ func lookUpNames(ctx context.Context, r Resolver, nodes []advertisedNode) map[st
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, n := range nodes {
-		name, ip, _, ok := splitAdvertised(n.address)
-		if !ok || ip.IsValid() {
+		a, ok := advertised.Parse(n.address)
+		if !ok || a.IP.IsValid() {
 			continue
 		}
 		wg.Go(func() {
-			ips, _ := r.LookupNetIP(ctx, "ip", name)
+			ips, _ := r.LookupNetIP(ctx, "ip", a.Host)
 			mu.Lock()
 			defer mu.Unlock()
-			answers[name] = append(answers[name], ips...)
+			answers[a.Host] = append(answers[a.Host], ips...)
 		})
 	}
 	wg.Wait()
@@ -79,7 +57,7 @@ func lookUpNames(ctx context.Context, r Resolver, nodes []advertisedNode) map[st
 // usableAddresses returns the sorted addresses that another machine can use. It prefers IPv4, which more networks have.
 func usableAddresses(all []netip.Addr) (ips []netip.Addr) {
 	for _, ip := range all {
-		if isRemoteAddress(ip) {
+		if advertised.IsRemote(ip) {
 			ips = append(ips, ip.Unmap())
 		}
 	}
@@ -103,7 +81,7 @@ func noAddressError(self, name string, unusable []netip.Addr) *cli.Error {
 // for one address in ssh_config. Its further addresses may be other nodes, so each becomes a destination of its own.
 func chooseCardHosts(nodes []advertisedNode, answers map[string][]netip.Addr, self string) (hosts []cardHostJSON, problems []*cli.Error) {
 	add := func(name string, port uint16, address string) {
-		h := cardHostJSON{Name: cli.CardName(name), Port: port, Address: nullString(address), advertised: name}
+		h := cardHostJSON{Name: advertised.CardName(name), Port: port, Address: nullString(address), advertised: name}
 		if !slices.Contains(hosts, h) {
 			hosts = append(hosts, h)
 		}
@@ -114,28 +92,28 @@ func chooseCardHosts(nodes []advertisedNode, answers map[string][]netip.Addr, se
 		}
 	}
 	for _, n := range nodes {
-		name, ip, port, ok := splitAdvertised(n.address)
+		a, ok := advertised.Parse(n.address)
 		if !ok {
 			report(cli.Failf(advertiseHint, "the card leaves out %s, because colleagues cannot use its address %q.", n.name, n.address))
 			continue
 		}
-		if ip.IsLoopback() {
+		if a.IP.IsLoopback() {
 			report(cli.Failf("For other machines, restart each such node with --advertise-ssh HOST:PORT.",
-				"the advertised address %s works only on the node's own machine.", name))
+				"the advertised address %s works only on the node's own machine.", a.Host))
 		}
-		if ip.IsValid() {
-			add(name, port, name)
+		if a.IP.IsValid() {
+			add(a.Host, a.Port, a.Host)
 			continue
 		}
-		ips := usableAddresses(answers[name])
+		ips := usableAddresses(answers[a.Host])
 		if len(ips) == 0 {
-			report(noAddressError(self, name, answers[name]))
-			add(name, port, "")
+			report(noAddressError(self, a.Host, answers[a.Host]))
+			add(a.Host, a.Port, "")
 			continue
 		}
-		add(name, port, ips[0].String())
+		add(a.Host, a.Port, ips[0].String())
 		for _, further := range ips[1:] {
-			add(further.String(), port, further.String())
+			add(further.String(), a.Port, further.String())
 		}
 	}
 	return hosts, problems

@@ -1,15 +1,14 @@
 package sshclient
 
 import (
-	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/cmd/moniker/cli/advertised"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/text/lang"
 )
@@ -91,21 +90,18 @@ func (d *Dialer) resolveNames(hosts []*host) {
 	}
 }
 
-// safeHostName matches host names that cannot be mistaken for an option and have no shell metacharacters, because a
-// ProxyCommand or a "Match exec" rule may pass the name to another program.
-var safeHostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
+// maxHostName is the length of the longest name that DNS allows.
+const maxHostName = 253
 
 // newLearnedHost returns a host for an address that a node has sent, or nil if the address is invalid or not allowed.
 func (r *referringNode) newLearnedHost(address string) *host {
-	name, port, err := net.SplitHostPort(address)
-	number, portErr := strconv.ParseUint(port, 10, 16)
-	ip, ipErr := netip.ParseAddr(name)
-	if err != nil || portErr != nil || number == 0 || (ipErr == nil && !r.isAllowedIP(ip)) || (ipErr != nil && !safeHostName.MatchString(name)) {
+	a, ok := advertised.Parse(address)
+	if !ok || len(a.Host) > maxHostName || (a.IP.IsValid() && !r.isAllowedIP(a.IP)) {
 		return nil
 	}
 	h := *r.host
-	h.name = name
-	h.port = strconv.FormatUint(number, 10)
+	h.name = a.Host
+	h.port = strconv.Itoa(int(a.Port))
 	h.referrer = r
 	h.label = h.address()
 	return &h
@@ -115,7 +111,7 @@ func (r *referringNode) newLearnedHost(address string) *host {
 // If the referring node is remote, a loopback address is rejected, because that address would lead to the user's own
 // machine.
 func (r *referringNode) isAllowedIP(ip netip.Addr) bool {
-	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && r.local))
+	return advertised.IsRemote(ip) || (advertised.IsLoopback(ip) && r.local)
 }
 
 // checkDialAddress rejects a resolved IP address that is not allowed for a learned node.

@@ -62,7 +62,7 @@ func (h *host) jumpArgs(hops string, canPrompt bool) []string {
 	}
 	owner := h.configuredHost() // the host to which ssh_config gives these hops
 	if h.hasOwnRoute {
-		owner = h // its name matches safeHostName, which matters because ssh passes the hops to a shell
+		owner = h // advertised.Parse has checked its name, which matters because ssh passes the hops to a shell
 	}
 	last := owner.expandProxyTokens(hops, owner.name)
 	if earlier, hop, ok := strings.CutLast(last, ","); ok {

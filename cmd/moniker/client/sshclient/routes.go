@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/advertised"
 )
 
 // routes looks up in ssh_config how learned nodes are reached. Its methods are safe for concurrent use.
@@ -31,7 +31,7 @@ func (r *routes) apply(learned []*host) (routed []*host) {
 // isTypedWithCardName reports whether the user has typed the name that a card gives to this learned host, or to the
 // address of the node that has named it. The prefix alone proves nothing, because a machine can be called moniker-1.
 func (h *host) isTypedWithCardName() bool {
-	return h.target.name == cli.CardName(h.name) || h.target.name == cli.CardName(h.configuredHost().name)
+	return h.target.name == advertised.CardName(h.name) || h.target.name == advertised.CardName(h.configuredHost().name)
 }
 
 // lookUpLearned returns the configuration that a learned host would have if the user had typed it, or nil. A user of a
@@ -39,7 +39,7 @@ func (h *host) isTypedWithCardName() bool {
 // because that name leads to the machine's shell.
 func (r *routes) lookUpLearned(h *host, usesCard bool) (typed *host, isShell bool) {
 	if usesCard {
-		name := cli.CardName(h.name)
+		name := advertised.CardName(h.name)
 		typed = r.lookUp(target{user: h.target.user, name: name})
 		if typed != nil && !strings.EqualFold(typed.name, name) { // a card gives each of its names a HostName
 			return typed, false
