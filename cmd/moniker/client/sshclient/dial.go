@@ -44,11 +44,11 @@ type Dialer struct {
 
 	running sync.WaitGroup
 
-	mu            sync.Mutex
-	learned       []*host
-	preferred     string // the node that accepted the first login
-	banner        string
-	proxyLimiters map[proxyOption]*proxyLimiter
+	mu        sync.Mutex
+	learned   []*host
+	preferred string // the node that accepted the first login
+	banner    string
+	proxies   map[proxyOption]*proxyState
 }
 
 // Dialer returns a Dialer for the nodes. It fails if the key given with -i cannot be used.
@@ -60,7 +60,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	d.first = newFirstLogin()
 	d.routes = &routes{options: n.options, found: map[target]*host{}}
 	d.addresses = dnscache.New(net.DefaultResolver)
-	d.proxyLimiters = map[proxyOption]*proxyLimiter{}
+	d.proxies = map[proxyOption]*proxyState{}
 	if err := d.keys.checkExplicitKey(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -48,6 +49,22 @@ func (d *Dialer) terminalForProxy() Terminal {
 func (d *Dialer) proxyHidesInput() bool {
 	terminal := d.terminalForProxy()
 	return terminal != nil && terminal.HidesInput()
+}
+
+// proxyState holds what a Dialer remembers between the starts of one proxy.
+type proxyState struct {
+	limiter   *proxyLimiter
+	hasWorked atomic.Bool // the proxy has reached a node
+}
+
+// proxyStateOf returns the state that all hosts with this proxy share.
+func (d *Dialer) proxyStateOf(o proxyOption) *proxyState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.proxies[o] == nil {
+		d.proxies[o] = &proxyState{limiter: newProxyLimiter()}
+	}
+	return d.proxies[o]
 }
 
 // proxyMode says how a proxy runs.
@@ -99,8 +116,8 @@ func (d *Dialer) shareTerminal() (io.Writer, func() bool) {
 
 // runProxy starts a proxy and logs in through it. If it returns an error, the proxy process has exited.
 func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *keyOffer, mode proxyMode) (*ssh.Client, error) {
-	limiter := d.limiterOf(o)
-	if err := limiter.wait(ctx); err != nil {
+	state := d.proxyStateOf(o)
+	if err := state.limiter.wait(ctx); err != nil {
 		return nil, err
 	}
 	canPrompt := mode == interactive
@@ -121,14 +138,14 @@ func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *ke
 	}
 	conn := notifyingConn{t, func() {
 		atPassword := restore() // before the proxy is stopped, because it may undo its change of the mode when it exits
-		t.mayBeShared.Store(canPrompt && !atPassword && limiter.hasWorked.Load())
+		t.mayBeShared.Store(canPrompt && !atPassword && state.hasWorked.Load())
 	}}
 	client, err := d.logIn(ctx, h, offer, pendingConn{conn: conn, local: h.configuredHost().hasLoopbackName(), timeout: h.proxyTimeout(canPrompt), onHostKey: func() {
 		t.reachedNode.Store(true)
 		stderr.mute()
 		restore()
-		limiter.hasWorked.Store(true)
-		limiter.resetBackoff()
+		state.hasWorked.Store(true)
+		state.limiter.resetBackoff()
 	}})
 	if err == nil {
 		d.running.Go(t.wait)
@@ -147,7 +164,7 @@ func (d *Dialer) runProxy(ctx context.Context, h *host, o proxyOption, offer *ke
 	lines := stderr.lastLines(maxStderrLines)
 	if i := slices.IndexFunc(lines, loginDeniedPattern.MatchString); i >= 0 && !t.reachedNode.Load() {
 		err = d.bastionLoginError(o, lines[i], canPrompt)
-		limiter.recordLoginFailure(err)
+		state.limiter.recordLoginFailure(err)
 		return nil, err
 	}
 	return nil, o.annotateError(err, lines, cmd.ProcessState)

@@ -227,7 +227,7 @@ func TestProxyThatHasLostKeepsItsChildrenIfAnotherHasWorked(t *testing.T) {
 	must(t, syscall.Mkfifo(dir+"/out", 0o600))
 	d := newTestDialer(t, &fakeTerminal{}, dir, "chat", "ProxyCommand sh -c 'cat >"+dir+"/out <"+dir+"/in 2>&- & wait'")
 	o, _ := d.hostByName("chat").proxy()
-	d.limiterOf(o).hasWorked.Store(true)
+	d.proxyStateOf(o).hasWorked.Store(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _, _ = d.Dial(ctx, "chat") })

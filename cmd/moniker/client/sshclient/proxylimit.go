@@ -3,7 +3,6 @@ package sshclient
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -19,23 +18,12 @@ const (
 // proxyLimiter limits how often a proxy is started, because bastions ban clients that connect or fail too often. Its
 // methods are safe for concurrent use.
 type proxyLimiter struct {
-	starts    *rate.Limiter
-	hasWorked atomic.Bool // the proxy has reached a node
+	starts *rate.Limiter
 
 	mu       sync.Mutex
 	denial   error
 	deniedAt time.Time
 	backoff  time.Duration
-}
-
-// limiterOf returns the limiter that all hosts with this proxy share.
-func (d *Dialer) limiterOf(o proxyOption) *proxyLimiter {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.proxyLimiters[o] == nil {
-		d.proxyLimiters[o] = newProxyLimiter()
-	}
-	return d.proxyLimiters[o]
 }
 
 func newProxyLimiter() *proxyLimiter {
