@@ -37,7 +37,7 @@ type Dialer struct {
 	verifier  *hostKeyVerifier
 	keys      *keyring
 	loginHost func() *host // chooses at its first call
-	first     *firstLogin
+	dials     *parallelDials
 	routes    *routes
 	refused   recentRefusals
 	addresses *dnscache.Cache
@@ -57,7 +57,7 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	d := &Dialer{prompter: user, verifier: &hostKeyVerifier{hosts: n.hosts, prompter: user},
 		keys: &keyring{explicitKey: n.key, onlyExplicit: n.options.OnlyKey && n.key != "", prompter: user, files: map[string]*keyFile{}}}
 	d.loginHost = sync.OnceValue(func() *host { return d.keys.chooseLoginHost(n.hosts) })
-	d.first = newFirstLogin()
+	d.dials = newParallelDials()
 	d.routes = &routes{options: n.options, found: map[target]*host{}}
 	d.addresses = dnscache.New(net.DefaultResolver)
 	d.proxies = map[proxyOption]*proxyState{}

@@ -36,7 +36,7 @@
 //	keys.go        selects and orders the keys to offer
 //	dial.go        connects to a node
 //	prompter.go    asks and warns the user
-//	firstlogin.go  lets the dials of the first login run side by side, and ask the user once
+//	parallel.go    lets dials run side by side, and ask the user once
 //	relogin.go     keeps a client that reconnects in its account, also with a renewed certificate
 //	proxy.go       connects through ProxyJump or ProxyCommand
 //	proxyargs.go   builds the command line of a proxy

@@ -86,7 +86,7 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *k
 		return d.runProxy(ctx, h, o, offer, detached)
 	}
 	quietSince, wasTried := time.Now(), false
-	for !d.first.terminal.takeWithin(ctx, promptPollInterval) {
+	for !d.dials.terminal.takeWithin(ctx, promptPollInterval) {
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
@@ -100,7 +100,7 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption, offer *k
 			}
 		}
 	}
-	defer func() { d.passOn(d.first.terminal, client) }()
+	defer func() { d.passOn(d.dials.terminal, client) }()
 	return d.runProxy(ctx, h, o, offer, interactive)
 }
 

@@ -198,7 +198,7 @@ func TestSecondProxyRunsBesideFirstAfterPassword(t *testing.T) {
 	t.Parallel()
 	n, u := fakeNode{key: "host"}.start(t), &fakeTerminal{}
 	d := newTestDialer(t, u, t.TempDir(), "one,two", acceptNew, relayProxyCommand(t, n))
-	must(t, d.first.terminal.take(t.Context()))
+	must(t, d.dials.terminal.take(t.Context()))
 	u.typedUntil = time.Now().Add(reconnect.Patience + reconnect.Stagger)
 	d.Waiting([]string{"one", "two"})
 	if u.warnings != nil {

@@ -87,7 +87,7 @@ func TestUserIsThatOfFirstNodeWithKeyWhicheverAnswers(t *testing.T) {
 
 func TestAgentSignsForOneNodeAtATimeAfterFirstLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &Dialer{prompter: &prompter{}, first: newFirstLogin()}
+		d := &Dialer{prompter: &prompter{}, dials: newParallelDials()}
 		d.prompter.firstLoginDone.Store(true)
 		var signed []string
 		for _, c := range []struct {

@@ -13,17 +13,20 @@ import (
 	"moniker/sshfront/terminal/resume"
 )
 
-// firstLogin lets the dials of the first login run side by side, and still ask the user once. The answers about a host
-// key and a passphrase are remembered. An agent's and a proxy's questions are not, so the dials take turns at those.
-type firstLogin struct {
+// parallelDials lets dials run side by side, and still ask the user once. The answers about a host key and a passphrase
+// are remembered. An agent's and a proxy's questions are not, so the dials take turns at those. Only an agent may still
+// ask after the first login.
+type parallelDials struct {
 	answering atomic.Int64           // the number of open connections whose node has presented its host key
 	awaited   atomic.Pointer[string] // the first node that had not answered after a second
 	terminal  turn                   // held by the dial whose proxy may prompt
 	signing   turn                   // held by the dial that signs
-	signErr   error                  // why a signature has failed; guarded by signing
+	signErr   error                  // why a signature of the first login has failed; guarded by signing
 }
 
-func newFirstLogin() *firstLogin { return &firstLogin{terminal: make(turn, 1), signing: make(turn, 1)} }
+func newParallelDials() *parallelDials {
+	return &parallelDials{terminal: make(turn, 1), signing: make(turn, 1)}
+}
 
 // turn is a lock for which a dial waits only until its context ends.
 type turn chan struct{}
@@ -74,19 +77,19 @@ func (d *Dialer) dialFirst(ctx context.Context, name string) (*ssh.Client, error
 
 // Waiting tells the user that the first login waits for these nodes, unless the login is progressing.
 func (d *Dialer) Waiting(names []string) {
-	d.first.awaited.Store(&names[0])
+	d.dials.awaited.Store(&names[0])
 	d.reportWait()
 }
 
 func (d *Dialer) reportWait() {
-	if name := d.first.awaited.Load(); name != nil && !d.isLoginProgressing() {
+	if name := d.dials.awaited.Load(); name != nil && !d.isLoginProgressing() {
 		d.prompter.warn("%s has not answered yet.", *name)
 	}
 }
 
 // isLoginProgressing reports whether a node has begun to answer, or the user is typing a proxy's password.
 func (d *Dialer) isLoginProgressing() bool {
-	return d.first.answering.Load() > 0 || d.proxyHidesInput()
+	return d.dials.answering.Load() > 0 || d.proxyHidesInput()
 }
 
 // handshakeProgress records how far one handshake has come, for the dials that run beside it.
@@ -99,17 +102,17 @@ type handshakeProgress struct {
 func (p *handshakeProgress) recordHostKey() {
 	if !p.hasHostKey {
 		p.hasHostKey = true
-		p.dialer.first.answering.Add(1)
+		p.dialer.dials.answering.Add(1)
 	}
 }
 
 // sign calls sign when no other handshake is signing, because a signature may ask the user. An agent may also ask after
 // the first login. During the first login, one refusal of the user or the agent counts for all nodes.
 func (p *handshakeProgress) sign(ctx context.Context, signer ssh.Signer, sign func() error) error {
-	first := p.dialer.first
+	dials := p.dialer.dials
 	settled := p.dialer.prompter.firstLoginDone.Load()
 	if _, inFile := signer.(*keyFile); !p.holdsTurn && !(inFile && settled) {
-		if err := first.signing.take(ctx); err != nil {
+		if err := dials.signing.take(ctx); err != nil {
 			return err
 		}
 		p.holdsTurn = true
@@ -117,25 +120,25 @@ func (p *handshakeProgress) sign(ctx context.Context, signer ssh.Signer, sign fu
 	if settled {
 		return sign()
 	}
-	if first.signErr == nil {
-		first.signErr = sign()
+	if dials.signErr == nil {
+		dials.signErr = sign()
 	}
-	return first.signErr
+	return dials.signErr
 }
 
 // end is called after the handshake. The client is nil if the handshake has failed.
 func (p *handshakeProgress) end(client *ssh.Client) {
 	d := p.dialer
 	if p.holdsTurn {
-		d.passOn(d.first.signing, client)
+		d.passOn(d.dials.signing, client)
 	}
 	switch {
 	case client != nil:
 		d.running.Go(func() {
 			_ = client.Wait()
-			d.first.answering.Add(-1)
+			d.dials.answering.Add(-1)
 		})
 	case p.hasHostKey:
-		d.first.answering.Add(-1)
+		d.dials.answering.Add(-1)
 	}
 }
