@@ -59,7 +59,7 @@ func (c *call) allowSyncCommand(l keyList) *cobra.Command {
 func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bool) error {
 	ctx := cmd.Context()
 	if c.stale && !dry {
-		return c.beginChangeWithoutState(ctx) // this call fails with the error that says --stale is not allowed
+		return c.beginAuditedChange(ctx) // this call fails with the error that says --stale is not allowed
 	}
 	keys, err := c.parseKeyOperand(cmd, args)
 	if err != nil {
@@ -85,7 +85,7 @@ func (c *call) runAllowSync(cmd *cobra.Command, l keyList, args []string, dry bo
 		if err := c.confirmOverridingTeam(ctx, l, keys, plan); err != nil {
 			return err
 		}
-		if err := c.beginChangeWithoutState(ctx); err != nil {
+		if err := c.beginAuditedChange(ctx); err != nil {
 			return err
 		}
 		answer.Changes, err = c.applyListChanges(ctx, l, answer.Changes)

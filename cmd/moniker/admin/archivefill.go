@@ -104,7 +104,7 @@ func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (coverage arc
 	c.audit.input = fmt.Sprintf("backup of cluster %s as of %s", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339))
 	ancestors := backupset.Ancestors(c.config.Ancestors())
 	var unfit error
-	if err := c.beginChange(ctx, func(s *fsm.State) { unfit = ancestors.CheckBackup(s, b) }); err != nil {
+	if err := c.readForAuditedChange(ctx, func(s *fsm.State) { unfit = ancestors.CheckBackup(s, b) }); err != nil {
 		return coverage, err
 	}
 	if unfit == nil && b.Coverage.Through == 0 {

@@ -128,7 +128,7 @@ func (c *call) runBanAdd(cmd *cobra.Command, spec banCommandSpec, arg string, pr
 	if err != nil {
 		return err
 	}
-	ctx, view := cmd.Context(), c.beginChange
+	ctx, view := cmd.Context(), c.readForAuditedChange
 	if o.dry {
 		view = c.readState
 	}
@@ -319,7 +319,7 @@ func (c *call) runBanRemove(cmd *cobra.Command, spec banCommandSpec, arg string)
 	}
 	arg = cmp.Or(string(who.key.Print), arg)
 	var found []ban.Ban
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { found = who.matchingBans(s, spec.kind) }); err != nil {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) { found = who.matchingBans(s, spec.kind) }); err != nil {
 		return err
 	}
 	switch {

@@ -115,8 +115,8 @@ func (a targetArg) find(s *fsm.State) resolvedTarget {
 }
 
 // resolve returns the user or network that the argument refers to, or an error if no user has had the nickname. The
-// view parameter reads the state, and is either call.readState or call.beginChange. If onFound is not nil, resolve
-// calls onFound with the state in which it found the target.
+// view parameter reads the state, and is either call.readState or call.readForAuditedChange. If onFound is not nil,
+// resolve calls onFound with the state in which it found the target.
 func (a targetArg) resolve(
 	ctx context.Context, view func(context.Context, func(*fsm.State)) error, onFound func(*fsm.State, id.Identity),
 ) (found resolvedTarget, err error) {

@@ -35,7 +35,7 @@ func (c *call) markBot(cmd *cobra.Command, arg string, isBot bool) error {
 	if err != nil {
 		return err
 	}
-	found, err := who.resolve(cmd.Context(), c.beginChange, nil)
+	found, err := who.resolve(cmd.Context(), c.readForAuditedChange, nil)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (c *call) runCAShow(cmd *cobra.Command, _ []string) error {
 
 func (c *call) runCARotate(cmd *cobra.Command, _ []string) error {
 	ctx := cmd.Context()
-	if err := c.beginChangeWithoutState(ctx); err != nil {
+	if err := c.beginAuditedChange(ctx); err != nil {
 		return err
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout)

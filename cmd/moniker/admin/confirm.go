@@ -65,7 +65,7 @@ func (c *call) prompt(ctx context.Context, warning *cli.Error, question string, 
 	} else if err != nil {
 		return err
 	}
-	if err := c.beginChangeWithoutState(ctx); err != nil {
+	if err := c.beginAuditedChange(ctx); err != nil {
 		return err
 	}
 	return recheck()

@@ -166,13 +166,18 @@ func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answ
 	}
 }
 
-// beginChange checks that the caller may change the cluster, begins the audit entry and passes the latest state to
-// the callback. Every command that changes something must call it first. It rejects --stale.
-func (c *call) beginChange(ctx context.Context, gather func(*fsm.State)) error {
+// beginAuditedChange checks that the caller may change the cluster, and begins the audit entry. Every command that
+// changes something must call it first. It rejects --stale.
+func (c *call) beginAuditedChange(ctx context.Context) error {
 	if err := c.checkCanChange(ctx); err != nil {
 		return err
 	}
-	if err := c.beginAudit(ctx); err != nil {
+	return c.beginAudit(ctx)
+}
+
+// readForAuditedChange calls beginAuditedChange, and then passes the latest state to gather.
+func (c *call) readForAuditedChange(ctx context.Context, gather func(*fsm.State)) error {
+	if err := c.beginAuditedChange(ctx); err != nil {
 		return err
 	}
 	c.node.View(gather)
@@ -186,12 +191,6 @@ func (c *call) checkCanChange(ctx context.Context) error {
 		return &cli.Error{Exit: cli.Usage, What: "--stale is for commands that only read.", Do: "Leave --stale out."}
 	}
 	return c.readLinearizable(ctx, func(*fsm.State) {}, statusHint)
-}
-
-// beginChangeWithoutState checks that the caller may change the cluster and begins the audit entry. It is for
-// commands that do not need to read the state.
-func (c *call) beginChangeWithoutState(ctx context.Context) error {
-	return c.beginChange(ctx, func(*fsm.State) {})
 }
 
 // answerToError converts a rejection by the state machine into an error for the operator. It returns nil if the

@@ -21,8 +21,9 @@
 //  2. A command that only reads is a queryCommand. It copies from the state in c.readState, and answers with
 //     showList, which writes a table or JSON. Use showTable if the JSON is not the list of rows. The JSON fields are
 //     public from the next release on.
-//  3. A command that changes something is a cli.Command that calls c.beginChange and c.propose. These record it in
-//     the audit log before it takes effect, so that it is on record even if its node dies.
+//  3. A command that changes something is a cli.Command that calls c.beginAuditedChange and c.propose. These record it
+//     in the audit log before it takes effect, so that it is on record even if its node dies. A command that needs the
+//     state begins with c.readForAuditedChange instead.
 //  4. Run the tests of this package. A new kind of argument needs an example in forEachCommand. A new group must be
 //     listed in TestUsageErrorMessages and TestCompletionWorksWithoutNode.
 //  5. Run the command in a script in cmd/moniker/testdata/script, and call it in test/compat/calls_test.go.

@@ -71,7 +71,7 @@ func (c *call) runMessageDelete(cmd *cobra.Command, arg, onlyRoom string) error 
 			}
 		}
 	}
-	found, err := who.resolve(ctx, c.beginChange, gather)
+	found, err := who.resolve(ctx, c.readForAuditedChange, gather)
 	if err != nil {
 		return err
 	}
@@ -230,7 +230,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	addresses := 0
 	former := false
 	known := false
-	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, identity id.Identity) {
+	found, err := who.resolve(ctx, c.readForAuditedChange, func(s *fsm.State, identity id.Identity) {
 		if who.key.Print != "" {
 			identity = who.key.In(s).Own() // a removed key may since have been given to another user
 		}
@@ -317,7 +317,7 @@ func (c *call) runRoomDelete(ctx context.Context, arg string, closed bool) error
 	command, out := fsm.DeleteRoom{Room: name, Closed: closed, By: c.Who}, roomDeletedJSON{Room: name}
 	var r room.Room
 	var open bool
-	if err := c.beginChange(ctx, func(s *fsm.State) {
+	if err := c.readForAuditedChange(ctx, func(s *fsm.State) {
 		r, open = s.Rooms().Room(name)
 		if !closed && name != room.Lobby {
 			out.Members = s.Rooms().Size(name)

@@ -64,7 +64,7 @@ func (c *call) exportCommand(use, short string, run func(*cobra.Command, string,
 // commands that expose users' messages. Without a quorum, the command is recorded only in the node's log.
 func (c *call) readStateAudited(ctx context.Context, gather func(*fsm.State)) error {
 	if !c.stale {
-		return c.beginChange(ctx, gather)
+		return c.readForAuditedChange(ctx, gather)
 	}
 	err := c.readState(ctx, gather)
 	c.audit.begun = err == nil

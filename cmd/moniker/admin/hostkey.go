@@ -194,7 +194,7 @@ func (c *call) hostKeyRotateCommand() *cobra.Command {
 	finish := false
 	cmd := cli.Command("rotate", "create a new host key, or switch to it with --finish", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
-		if err := c.beginChangeWithoutState(ctx); err != nil {
+		if err := c.beginAuditedChange(ctx); err != nil {
 			return err
 		}
 		if err := c.fetchHostKeys(ctx); err != nil {

@@ -152,7 +152,7 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 	var row keyring.Key
 	var owner string
 	misfiled := false
-	err = c.beginChange(ctx, func(s *fsm.State) {
+	err = c.readForAuditedChange(ctx, func(s *fsm.State) {
 		user := id.Identity(who.find(s).subject)
 		_, hasUser = s.Users().Get(user)
 		hasUser = hasUser && (who.key.Print != "" || s.Lease().Row(who.name.Key).Owner == user)
@@ -215,7 +215,7 @@ func (c *call) changeKey(
 	var proposal fsm.Command
 	var key id.Fingerprint
 	var ended int
-	found, err := who.resolve(ctx, c.beginChange, func(s *fsm.State, user id.Identity) {
+	found, err := who.resolve(ctx, c.readForAuditedChange, func(s *fsm.State, user id.Identity) {
 		key = typed.In(s)
 		proposal, ended = newProposal(s, user, key)
 	})

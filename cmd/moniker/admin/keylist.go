@@ -231,7 +231,7 @@ func (c *call) updateKeyList(cmd *cobra.Command, l keyList, args []string, keys 
 	var changes []changeJSON
 	var warnings []string
 	var refused error
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		changes, refused = plan(s, keys)
 		givenKeys := map[id.Fingerprint]bool{}
 		for _, k := range keys {

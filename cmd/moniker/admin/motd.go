@@ -68,7 +68,7 @@ func (c *call) runMotdSet(cmd *cobra.Command, input string) error {
 		return cli.UsageErrorf(cmd, "TEXT has no visible characters.")
 	}
 	var limit int64
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { limit = s.Settings().Get(setting.LimitMotd) }); err != nil {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) { limit = s.Settings().Get(setting.LimitMotd) }); err != nil {
 		return err
 	}
 	if n := int64(utf8.RuneCountInString(message)); n > limit {

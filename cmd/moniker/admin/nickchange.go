@@ -38,7 +38,7 @@ func (c *call) runNickRelease(cmd *cobra.Command, args []string) error {
 	}
 	var before nickLookup
 	var lockedOutMember bool
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, name)
 		lockedOutMember = before.Team && s.Unlisted(before.Owner)
 	}); err != nil {
@@ -94,7 +94,7 @@ func (c *call) runNickRename(cmd *cobra.Command, args []string) error {
 	}
 	var before nickLookup
 	var conflict lease.Status
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, from)
 		to = nick.Nickname(chat.WithCompatibleSkeletons(s, before.Owner, to))
 		conflict, _ = s.Lease().Conflict(lease.Nick(to), before.Owner)
@@ -154,7 +154,7 @@ func (c *call) runNickReserve(cmd *cobra.Command, args []string) error {
 	var owner id.Identity
 	var ends string
 	var conflict lease.Status
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		ends = describeRegistrationExpiry(s, n.Key)
 		owner = key.In(s).Own()
 		person, _ := s.Keys().Who(owner.First())
@@ -185,7 +185,7 @@ func (c *call) setNickRegistered(cmd *cobra.Command, arg string, registered bool
 	var before nickLookup
 	var ends string
 	var grace id.Duration
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		before = lookupNick(s, n)
 		ends, grace = describeRegistrationExpiry(s, n.Key), s.Settings().Span(setting.LeaseGrace)
 	}); err != nil {

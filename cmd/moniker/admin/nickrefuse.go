@@ -23,7 +23,7 @@ func (c *call) runNickRefuse(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.beginChange(cmd.Context(), func(*fsm.State) {}); err != nil {
+	if err := c.beginAuditedChange(cmd.Context()); err != nil {
 		return err
 	}
 	if err := c.propose(cmd.Context(), fsm.RefuseNick{Nick: lease.Nick(n), By: c.Who}, n.Display); err != nil {
@@ -50,7 +50,7 @@ func (c *call) runNickPermit(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	refused := false
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { refused = s.Refused().HasNick(n.Key) }); err != nil {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) { refused = s.Refused().HasNick(n.Key) }); err != nil {
 		return err
 	}
 	if !refused {

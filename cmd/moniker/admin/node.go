@@ -304,10 +304,10 @@ func lastVoterError(name string) error {
 	return cli.Failf("Make another node a voter first: moniker admin node promote NAME", "%s is the last voter, and the cluster needs one.", name)
 }
 
-// beginNodeChange calls beginChange and returns the ID of the member with the given name or ID.
+// beginNodeChange calls readForAuditedChange and returns the ID of the member with the given name or ID.
 func (c *call) beginNodeChange(ctx context.Context, name string) (id.Node, error) {
 	var found id.Node
-	err := c.beginChange(ctx, func(s *fsm.State) {
+	err := c.readForAuditedChange(ctx, func(s *fsm.State) {
 		if m, ok := s.Members().Named(name); ok {
 			found = m.ID
 		} else if m, ok := s.Members().Member(id.Node(name)); ok && m.Role != member.Removed {

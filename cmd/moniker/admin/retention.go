@@ -39,7 +39,7 @@ func (c *call) runRoomRetention(cmd *cobra.Command, args []string) error {
 	var r room.Room
 	var exists bool
 	var cluster fsm.Retention
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) {
 		r, exists = s.Rooms().Room(name)
 		cluster = s.Retention()
 	}); err != nil {

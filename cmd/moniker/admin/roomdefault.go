@@ -34,7 +34,7 @@ func (c *call) runRoomDefault(ctx context.Context, arg string, on bool) error {
 	}
 	var before room.Room
 	var existed, closes bool
-	if err := c.beginChange(ctx, func(s *fsm.State) {
+	if err := c.readForAuditedChange(ctx, func(s *fsm.State) {
 		before, existed = s.Rooms().Room(name)
 		closes = !on && before.Default && s.Rooms().Size(name) == 0
 	}); err != nil {

@@ -96,7 +96,7 @@ type sessionKickJSON struct {
 func (c *call) runSessionKick(cmd *cobra.Command, args []string) error {
 	arg := args[0]
 	var grace id.Duration
-	if err := c.beginChange(cmd.Context(), func(s *fsm.State) { grace = s.Settings().Span(setting.LeaseGrace) }); err != nil {
+	if err := c.readForAuditedChange(cmd.Context(), func(s *fsm.State) { grace = s.Settings().Span(setting.LeaseGrace) }); err != nil {
 		return err
 	}
 	found, suggestions := c.findSessions(arg)

@@ -115,7 +115,7 @@ func (c *call) runSettingSet(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: describeSettingRange(d)}
 	}
-	if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
+	if err := c.beginAuditedChange(cmd.Context()); err != nil {
 		return err
 	}
 	if isRetentionSetting(d) {

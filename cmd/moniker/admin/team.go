@@ -114,7 +114,7 @@ func (c *call) runTeamSync(ctx context.Context, users []*team.User, confirmed []
 		return c.showTeamResult(result)
 	}
 	c.audit.input = summarizeTeamChanges(result.changes)
-	if err := c.beginChangeWithoutState(ctx); err != nil {
+	if err := c.beginAuditedChange(ctx); err != nil {
 		return err
 	}
 	// ignore cancellation, because the sync must finish even if it disconnects the operator who runs it

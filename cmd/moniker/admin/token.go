@@ -43,7 +43,7 @@ func (c *call) tokenCommand() *cobra.Command {
 			if recorded := transport.HideSecrets(args[0]); cli.Redact(recorded) != recorded { // the argument looks like a secret, which must stay out of the audit log
 				return cli.Failf("To revoke the secret of --peers: moniker admin token secret revoke", "this is not the ID of a join token.")
 			}
-			if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
+			if err := c.beginAuditedChange(cmd.Context()); err != nil {
 				return err
 			}
 			return c.propose(cmd.Context(), fsm.RevokeToken{ID: args[0]}, "token "+args[0])
@@ -71,7 +71,7 @@ func (c *call) tokenCreateCommand() *cobra.Command {
 
 func (c *call) runTokenCreate(ctx context.Context, role member.Role, ttl id.Duration) error {
 	var self member.Member
-	if err := c.beginChange(ctx, func(s *fsm.State) { self, _ = s.Members().Named(c.config.Self) }); err != nil {
+	if err := c.readForAuditedChange(ctx, func(s *fsm.State) { self, _ = s.Members().Named(c.config.Self) }); err != nil {
 		return err
 	}
 	token, err := transport.NewJoinToken(rand.Reader)
@@ -132,7 +132,7 @@ type secretJSON struct {
 
 func (c *call) secretCommand() *cobra.Command {
 	set := cli.Command("set", "let nodes join with this node's --secret, and no other", func(cmd *cobra.Command, _ []string) error {
-		if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
+		if err := c.beginAuditedChange(cmd.Context()); err != nil {
 			return err
 		}
 		if c.config.Secret == "" {
@@ -156,7 +156,7 @@ func (c *call) secretCommand() *cobra.Command {
 }
 
 func (c *call) changeJoinSecret(cmd *cobra.Command, change fsm.Command, subject, done string) error {
-	if err := c.beginChangeWithoutState(cmd.Context()); err != nil {
+	if err := c.beginAuditedChange(cmd.Context()); err != nil {
 		return err
 	}
 	if err := c.propose(cmd.Context(), change, subject); err != nil {

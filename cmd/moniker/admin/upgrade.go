@@ -41,7 +41,7 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 		}
 		return err
 	}
-	converted, err := c.awaitConversion(ctx)
+	oldDataLevel, err := c.awaitConversion(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (c *call) runUpgrade(cmd *cobra.Command, _ []string) error {
 			return err
 		}
 	}
-	was := cmp.Or(converted, s.Level)
+	was := cmp.Or(oldDataLevel, s.Level)
 	defer c.printWarnings(fsm.Query(c.node.View, func(state *fsm.State) []string { return describeNewDefaults(state.Settings(), was) }))
 	switch {
 	case c.json:
