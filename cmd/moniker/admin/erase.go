@@ -269,7 +269,7 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 	}
 	out.erasedMessagesJSON = c.countMessagesWithTimeout(ctx, q)
 	out.Nick = found.nick
-	counts := strings.Join([]string{render.Plural(out.Names, "nickname"), render.Plural(out.Keys, "key"), out.formatCount(), strings.Replace(render.Plural(addresses, "address"), "sss", "sses", 1)}, ", ")
+	counts := strings.Join([]string{render.Plural(out.Names, "nickname"), render.Plural(out.Keys, "key"), out.formatCount(), formatAddressCount(addresses)}, ", ")
 	warning := fmt.Sprintf("this erases %s: %s, and their DMs. Backups keep them.", found.fullName(), counts)
 	if len(emptied) > 0 {
 		fmt.Fprintf(c.Stderr, "%s is the last member of %s. A room with its own retention period loses all messages when it closes, also those of others.\n",
@@ -288,6 +288,14 @@ func (c *call) runPersonForget(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return c.showErasureResult(&out, &out.erasedMessagesJSON, fmt.Sprintf("%s is erased, with %s.", found.fullName(), out.formatCount()))
+}
+
+// formatAddressCount counts addresses. render.Plural cannot, because it only appends an "s".
+func formatAddressCount(n int) string {
+	if n == 1 {
+		return "1 address"
+	}
+	return render.Thousands(int64(n)) + " addresses"
 }
 
 // roomDeletedJSON is the output of `room delete`.
