@@ -104,7 +104,7 @@ func (s sampleArchive) verifyRecovery(t *testing.T, d *DB) {
 	}
 	must(t, d.Write(missing, c))
 	assertEqual(t, "rows", allRows(t, d), s.rows)
-	assertEqual(t, "coverage", d.Coverage().Backfilled(logBlock(0).entries()), s.coverage)
+	assertEqual(t, "coverage", d.Coverage().Backfilled(blockNumber(0).entries()), s.coverage)
 	must(t, d.Check(t.Context()))
 	model := new(memarchive.Archive)
 	must(t, model.Write(s.all, c))

@@ -112,7 +112,7 @@ func (m manifest) clone() manifest {
 // recordLoss records that damage destroyed records of the given log entries in block b. If a lost record may have
 // been an erasure or an edit, the entries are marked as a gap in the coverage. Otherwise only messages are missing,
 // and the entries are marked as a hole.
-func (m *manifest) recordLoss(b logBlock, entries archival.Range, lost hashSums, mayUndoChanges bool) {
+func (m *manifest) recordLoss(b blockNumber, entries archival.Range, lost hashSums, mayUndoChanges bool) {
 	_, known := m.missing[b]
 	if known || (len(m.missing) < maxMissingBlocks && !b.overlaps(m.coverage.Lacks())) {
 		m.missing[b] = m.missing[b].plus(lost)
@@ -127,7 +127,7 @@ func (m *manifest) recordLoss(b logBlock, entries archival.Range, lost hashSums,
 
 // recordRestored subtracts the sums of restored records from the missing sums of block b. Once nothing is missing, it
 // closes the block's gaps and holes.
-func (m *manifest) recordRestored(b logBlock, s hashSums) {
+func (m *manifest) recordRestored(b blockNumber, s hashSums) {
 	if _, known := m.missing[b]; !known {
 		return
 	}
@@ -143,6 +143,6 @@ func (m *manifest) recordRestored(b logBlock, s hashSums) {
 func (m *manifest) setCoverage(c archival.Coverage) {
 	uncovered := c.Lacks()
 	newlyUncovered := uncovered.Without(m.coverage.Lacks()...)
-	maps.DeleteFunc(m.missing, func(b logBlock, _ hashSums) bool { return !b.overlaps(uncovered) || b.overlaps(newlyUncovered) })
+	maps.DeleteFunc(m.missing, func(b blockNumber, _ hashSums) bool { return !b.overlaps(uncovered) || b.overlaps(newlyUncovered) })
 	m.coverage = c
 }

@@ -11,18 +11,18 @@ import (
 
 const entriesPerBlock = 256
 
-// logBlock is the number of a group of entriesPerBlock consecutive log entries. A row or an erasure belongs to the
-// block that contains its version.
-type logBlock int64
+// blockNumber identifies a block of entriesPerBlock consecutive log entries. A row or an erasure belongs to the block
+// that contains its version.
+type blockNumber int64
 
-func blockOf(version id.Event) logBlock { return logBlock(version.Index / entriesPerBlock) }
+func blockOf(version id.Event) blockNumber { return blockNumber(version.Index / entriesPerBlock) }
 
-func (b logBlock) entries() archival.Range {
+func (b blockNumber) entries() archival.Range {
 	first := id.Index(b) * entriesPerBlock
 	return archival.Range{After: max(first, 1) - 1, Through: first + entriesPerBlock - 1}
 }
 
-func (b logBlock) overlaps(entries archival.Ranges) bool {
+func (b blockNumber) overlaps(entries archival.Ranges) bool {
 	own := b.entries()
 	return slices.ContainsFunc(entries, func(r archival.Range) bool { return r.After < own.Through && own.After < r.Through })
 }
@@ -75,7 +75,7 @@ func (s *hashSums) serialize(x *wire.Coder) {
 
 // blockSums holds the hash sums of one block. It is a record of the sums table.
 type blockSums struct {
-	block logBlock
+	block blockNumber
 	hashSums
 }
 
@@ -87,9 +87,9 @@ func (b *blockSums) Serialize(x *wire.Coder) {
 }
 
 // sumsByBlock maps blocks to their sums. Blocks whose sums are zero are omitted.
-type sumsByBlock map[logBlock]hashSums
+type sumsByBlock map[blockNumber]hashSums
 
-func (t sumsByBlock) add(b logBlock, s hashSums) {
+func (t sumsByBlock) add(b blockNumber, s hashSums) {
 	t[b] = t[b].plus(s)
 	if t[b] == (hashSums{}) {
 		delete(t, b)
@@ -111,14 +111,14 @@ func (t sumsByBlock) minus(o sumsByBlock) sumsByBlock {
 	return rest
 }
 
-func (t sumsByBlock) blocks() []logBlock { return slices.Sorted(maps.Keys(t)) }
+func (t sumsByBlock) blocks() []blockNumber { return slices.Sorted(maps.Keys(t)) }
 
 // storedSums returns the sums that the file has recorded for the blocks first to last, inclusive.
-func (v *readTx) storedSums(first, last logBlock) sumsByBlock {
+func (v *readTx) storedSums(first, last blockNumber) sumsByBlock {
 	all := sumsByBlock{}
 	for r := range v.queryRows("SELECT n, data FROM sums WHERE n BETWEEN ? AND ?", int64(first), int64(last)) {
 		var b blockSums
-		if v.decode(r.blob(1), &b) && b.block != logBlock(r.int(0)) {
+		if v.decode(r.blob(1), &b) && b.block != blockNumber(r.int(0)) {
 			v.setDamageError("a sum has the wrong key")
 		}
 		all.add(b.block, b.hashSums)
@@ -128,7 +128,7 @@ func (v *readTx) storedSums(first, last logBlock) sumsByBlock {
 
 // computeSums computes the sums of the blocks first to last from the stored records, which it finds through the
 // version indexes.
-func (v *readTx) computeSums(first, last logBlock) sumsByBlock {
+func (v *readTx) computeSums(first, last blockNumber) sumsByBlock {
 	const rows = `
 		SELECT id, id FROM messages INDEXED BY messages_id WHERE id > ?1 AND id <= ?2 AND version IS NULL UNION ALL
 		SELECT id, version FROM messages INDEXED BY messages_version WHERE version > ?1 AND version <= ?2`
@@ -153,7 +153,7 @@ func (v *readTx) computeSums(first, last logBlock) sumsByBlock {
 const msgSumsDiffer = "rows or erasures are missing, or old ones have come back"
 
 // verifySums reports damage unless the blocks first to last contain exactly the records that were written.
-func (v *readTx) verifySums(first, last logBlock) {
+func (v *readTx) verifySums(first, last blockNumber) {
 	if readManifest(v.conn).verified && !maps.Equal(v.storedSums(first, last), v.computeSums(first, last)) {
 		v.setDamageError(msgSumsDiffer)
 	}
