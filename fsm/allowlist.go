@@ -18,7 +18,8 @@ import (
 const KeyListLevel = 4
 
 // closedLevel is the first feature level at which the allowlist is on by default. Such a server is usually a team's,
-// so from this level a member keeps their push topic through a lockout, and a large room can be called.
+// so from this level a member keeps their push topic through a lockout, and a large room can be called. The default
+// itself is a row of changedDefaults in package setting.
 const closedLevel = 7
 
 func (s *State) hasPerKeyAllowlist() bool { return s.meta.level >= KeyListLevel }

@@ -375,7 +375,7 @@ func (s tapScene) tracesOfIvo(place string) traces {
 	read := func(u testUser) id.Event { return s.s.Rooms().ReadAt(participant(place, u.who)) }
 	return traces{
 		User: user, Nick: s.s.Lease().Nick("ivo"), Sessions: s.s.Lease().Sessions(), Keys: s.s.Keys().OfUser(s.ivo.who), Owners: s.s.OwnerLog().Len(),
-		Rest: fmt.Sprint(read(s.ivo), read(s.hana), member, s.s.Presence().Marks(), s.s.Presence().Idles(), s.s.Bans().Allowances(), s.s.Profiles().Rows()),
+		Rest: fmt.Sprint(read(s.ivo), read(s.hana), member, s.s.Presence().AwayMarks(), s.s.Presence().Idles(), s.s.Bans().Allowances(), s.s.Profiles().Rows()),
 	}
 }
 

@@ -38,20 +38,20 @@ func backdatedTimestamp(tn *turn.Turn, ago id.Duration) Since {
 	return Since{tn.Now.Add(-ago), tn.Wall - id.Wall(ago), tn.Index}
 }
 
-// Mark records that an identity is away.
-type Mark struct {
+// AwayMark records that an identity is away.
+type AwayMark struct {
 	ID id.Identity
 	Since
 	Text string // the away message; may be empty
 }
 
 // Key returns the identity.
-func (m Mark) Key() id.Identity { return m.ID }
+func (m AwayMark) Key() id.Identity { return m.ID }
 
-func (m Mark) cost() int { return 200 + len(m.Text) }
+func (m AwayMark) cost() int { return 200 + len(m.Text) }
 
 // Serialize implements wire.Serializable.
-func (m *Mark) Serialize(x *wire.Coder) {
+func (m *AwayMark) Serialize(x *wire.Coder) {
 	wire.String(x, &m.ID, maxIdentity)
 	m.Since.serialize(x)
 	wire.String(x, &m.Text, MaxBytes)
@@ -81,26 +81,26 @@ type Table struct {
 }
 
 type (
-	markMap table.Map[id.Identity, Mark]
+	markMap table.Map[id.Identity, AwayMark]
 	idleMap table.Map[id.Session, Idle]
 )
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		marks: table.NewTextMap[id.Identity, Mark](Mark.cost),
+		marks: table.NewTextMap[id.Identity, AwayMark](AwayMark.cost),
 		idles: table.NewMap[id.Session, Idle](func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare, Idle.cost),
 	}
 }
 
 // Mark returns the away mark of an identity.
-func (t *Table) Mark(who id.Identity) (Mark, bool) { return t.marks.Get(who) }
+func (t *Table) Mark(who id.Identity) (AwayMark, bool) { return t.marks.Get(who) }
 
 // Idle returns a session's idle record, or false if the session is not idle.
 func (t *Table) Idle(s id.Session) (Idle, bool) { return t.idles.Get(s) }
 
-// Marks returns all away marks, in byte order.
-func (t *Table) Marks() []Mark { return t.marks.Sorted() }
+// AwayMarks returns all away marks, in byte order.
+func (t *Table) AwayMarks() []AwayMark { return t.marks.Sorted() }
 
 // Idles returns all idle sessions, in order.
 func (t *Table) Idles() []Idle { return t.idles.Sorted() }
@@ -113,7 +113,7 @@ func (t *Table) Counts() (marks, idles int) { return t.marks.Len(), t.idles.Len(
 
 // SetAway marks an identity as away from now on.
 func (t *Table) SetAway(tn *turn.Turn, who id.Identity, text string) {
-	m := Mark{who, backdatedTimestamp(tn, 0), text}
+	m := AwayMark{who, backdatedTimestamp(tn, 0), text}
 	t.marks.Put(m)
 	m.Serialize(tn.Journal.Put(table.Aways))
 }

@@ -18,7 +18,7 @@ func TestAwayMarkIsSetAndCleared(t *testing.T) {
 	tab := New()
 	tab.SetAway(newTurnAt(3, 50), "a", "lunch")
 	tab.SetAway(newTurnAt(4, 70), "a", "a meeting")
-	if m, ok := tab.Mark("a"); !ok || m != (Mark{"a", Since{70, 1070, 4}, "a meeting"}) {
+	if m, ok := tab.Mark("a"); !ok || m != (AwayMark{"a", Since{70, 1070, 4}, "a meeting"}) {
 		t.Fatalf("%+v, %v", m, ok)
 	}
 	if !tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "b") {

@@ -59,8 +59,8 @@ func (n *Nick) Serialize(x *wire.Coder) {
 	wire.Int(x, &n.Wall)
 }
 
-// Table holds the blocked nicknames.
-type Table struct {
+// NickTable holds the blocked nicknames.
+type NickTable struct {
 	rows nameMap
 	// Indexes derived from the rows.
 	bySkeleton map[string][]ID      // skeleton -> sorted IDs
@@ -71,25 +71,25 @@ type Table struct {
 type nameMap table.Map[ID, Nick]
 
 // New returns an empty table.
-func New() *Table {
-	return &Table{rows: table.NewMap[ID, Nick](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{},
+func New() *NickTable {
+	return &NickTable{rows: table.NewMap[ID, Nick](ID.shard, ID.Compare, nil), bySkeleton: map[string][]ID{},
 		byKey: map[string][]ID{}, byIdentity: map[id.Identity][]ID{}}
 }
 
 // Nicks returns all blocked nicknames, sorted by ID.
-func (t *Table) Nicks() []Nick { return t.rows.Sorted() }
+func (t *NickTable) Nicks() []Nick { return t.rows.Sorted() }
 
 // Len returns the number of rows.
-func (t *Table) Len() int { return t.rows.Len() }
+func (t *NickTable) Len() int { return t.rows.Len() }
 
 // Has reports whether a row with the given ID exists.
-func (t *Table) Has(i ID) bool { return t.rows.Has(i) }
+func (t *NickTable) Has(i ID) bool { return t.rows.Has(i) }
 
 // HasNick reports whether a nickname is blocked for at least one user.
-func (t *Table) HasNick(key string) bool { return len(t.byKey[key]) > 0 }
+func (t *NickTable) HasNick(key string) bool { return len(t.byKey[key]) > 0 }
 
 // Refuses reports whether a nickname with the given skeletons is blocked for an identity.
-func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
+func (t *NickTable) Refuses(skeletons [2]string, who id.Identity) bool {
 	for _, s := range skeletons {
 		for _, i := range t.bySkeleton[s] {
 			if i.Who == "" || i.Who == who {
@@ -101,7 +101,7 @@ func (t *Table) Refuses(skeletons [2]string, who id.Identity) bool {
 }
 
 // Put adds a row, or replaces it.
-func (t *Table) Put(tn *turn.Turn, n Nick) id.Event {
+func (t *NickTable) Put(tn *turn.Turn, n Nick) id.Event {
 	if old, ok := t.rows.Get(n.ID); ok {
 		t.removeFromIndexes(old)
 	}
@@ -114,7 +114,7 @@ func (t *Table) Put(tn *turn.Turn, n Nick) id.Event {
 
 // Drop unblocks a nickname by removing both its global and its per-user rows. It returns the last emitted event, or
 // false if the nickname had no rows.
-func (t *Table) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok bool) {
+func (t *NickTable) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok bool) {
 	for _, i := range slices.Clone(t.byKey[key]) {
 		n, _ := t.rows.Get(i)
 		t.remove(tn, n)
@@ -124,27 +124,27 @@ func (t *Table) Drop(tn *turn.Turn, key string, by id.Identity) (at id.Event, ok
 }
 
 // Lift removes a row, if it exists, without emitting an event.
-func (t *Table) Lift(tn *turn.Turn, i ID) {
+func (t *NickTable) Lift(tn *turn.Turn, i ID) {
 	if n, ok := t.rows.Get(i); ok {
 		t.remove(tn, n)
 	}
 }
 
 // Forget removes the per-user rows of an identity without emitting events.
-func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
+func (t *NickTable) Forget(tn *turn.Turn, who id.Identity) {
 	for _, i := range slices.Clone(t.byIdentity[who]) {
 		n, _ := t.rows.Get(i)
 		t.remove(tn, n)
 	}
 }
 
-func (t *Table) remove(tn *turn.Turn, n Nick) {
+func (t *NickTable) remove(tn *turn.Turn, n Nick) {
 	t.removeFromIndexes(n)
 	t.rows.Delete(n.ID)
 	tn.Journal.Delete(table.RefusedNicks, n.ID.Key+" "+string(n.ID.Who))
 }
 
-func (t *Table) addToIndexes(n Nick) {
+func (t *NickTable) addToIndexes(n Nick) {
 	for _, s := range n.Skeletons {
 		insertSortedID(t.bySkeleton, s, n.ID)
 	}
@@ -154,7 +154,7 @@ func (t *Table) addToIndexes(n Nick) {
 	}
 }
 
-func (t *Table) removeFromIndexes(n Nick) {
+func (t *NickTable) removeFromIndexes(n Nick) {
 	for _, s := range n.Skeletons {
 		deleteSortedID(t.bySkeleton, s, n.ID)
 	}
@@ -178,12 +178,12 @@ func deleteSortedID[K comparable](m map[K][]ID, k K, i ID) {
 }
 
 // Parts returns the table's snapshot section.
-func (t *Table) Parts() []table.Part {
+func (t *NickTable) Parts() []table.Part {
 	return []table.Part{table.RowsPart(table.RefusedNicks, t.rows, t.addToIndexes)}
 }
 
 // Check returns an error for the first violated invariant, or nil.
-func (t *Table) Check() error {
+func (t *NickTable) Check() error {
 	perUser := 0
 	for _, n := range t.rows.Sorted() {
 		if n.ID.Key == "" || n.Display == "" || !t.Refuses(n.Skeletons, n.ID.Who) {
