@@ -102,7 +102,7 @@ type (
 	NodeStatus = survey.NodeStatus
 	// BackupFailure describes why a node's scheduled backups fail.
 	BackupFailure = peer.BackupFailure
-	// PushReport is what a node's front end says about its pushes to phones.
+	// PushReport describes whether a node's front end can push to phones.
 	PushReport = peer.PushReport
 	// Slow describes the disk or network latency that is slowing a cluster down.
 	Slow = survey.Slow

@@ -48,8 +48,8 @@ func readEntry(log raft.LogStore, index uint64, l *raft.Log) error {
 	return fmt.Errorf("entry %d: %w", index, err)
 }
 
-// checkEntry returns an error if an entry is damaged. Commands also have the leader's checksum, which covers their way to
-// this node. An unknown command from a newer release is not damage.
+// checkEntry returns an error if an entry is damaged. Commands also have the leader's checksum, which detects damage
+// between the leader and this node's disk. An unknown command from a newer release is not damage.
 func checkEntry(l *raft.Log) error {
 	hasSum := len(l.Extensions) > 0
 	switch {

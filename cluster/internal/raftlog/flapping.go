@@ -13,7 +13,7 @@ import (
 
 const (
 	minFlapDuration = 5 * time.Second // how long connections must keep breaking before a link counts as flapping
-	minFlapFailures = 8               // exceeds the number of connections that break when a node simply exits
+	minFlapFailures = 8               // how many connections must break; a node's exit breaks fewer
 )
 
 // flapDetector detects a link whose connections keep breaking, for example because a firewall resets them on large

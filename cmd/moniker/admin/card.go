@@ -14,7 +14,7 @@ import (
 // cardAlias is the name under which a card lists the host key, which all nodes share.
 const cardAlias = "moniker"
 
-// cardJSON is what a colleague needs to log in without DNS.
+// cardJSON is the output of `card`. It has the ssh_config, host keys and commands for a login without DNS.
 type cardJSON struct {
 	SSHConfig      string         `json:"ssh_config"`
 	KnownHostsFile string         `json:"known_hosts_file"` // the file in which SSHConfig looks for KnownHosts

@@ -19,7 +19,7 @@ import (
 type oldDataRule int
 
 const (
-	refusedOnOldData oldDataRule = iota // also with --dry-run, because the plan would be for other rules
+	refusedOnOldData oldDataRule = iota // the command fails; so does a dry run, whose plan assumes fsm.Oldest
 	notedOnOldData                      // the command only reads, and then prints oldDataNote
 	runsOnOldData
 )

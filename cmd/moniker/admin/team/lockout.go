@@ -16,7 +16,8 @@ type Lockout struct {
 	Caller bool     // the sync takes the operator rights of its caller
 }
 
-// NeedsConsent reports whether the file is more likely a slip than meant, so that nothing may change without consent.
+// NeedsConsent reports whether the sync would lock out more members than it leaves in, or take the caller's operator
+// rights. The file is then probably wrong, so nothing may change without consent.
 func (l Lockout) NeedsConsent() bool { return len(l.Out) > l.In || l.Caller }
 
 // IsCoveredBy reports whether consent to another lockout holds for this one too.

@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/terminal/resume"
 )
 
-// outageNoticeDelay is how long an outage must last before the user is told that no node is available.
+// outageNoticeDelay is how long the bridge may be without a node before it notifies the user.
 const outageNoticeDelay = 5 * time.Second
 
 // outageNotifier notifies the user when the bridge waits for a node, when no node is available, and when the connection

@@ -16,7 +16,7 @@ type readPosition struct {
 	lastReported id.Event // ID of the last message for which the bridge warned the user that it stays unread because it has not been shown
 }
 
-// readSign is what shows that the user has read a place.
+// readSign is the client's action from which the bridge concludes that the user has read a place.
 type readSign byte
 
 const (
