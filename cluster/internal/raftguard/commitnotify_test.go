@@ -2,7 +2,6 @@ package raftguard
 
 import (
 	"context"
-	"io"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -48,30 +47,16 @@ func (s plainStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn
 }
 
 func TestCommitNotificationExcludesRejectedEntries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		host := memnet.New().Host("n2")
-		ln, err := host.Listen("n2:7201")
-		if err != nil {
-			t.Fatal(err)
-		}
-		both := raft.NewNetworkTransport(plainStream{ln, host}, 0, time.Second, io.Discard) // serves as both the leader's and the follower's transport
-		defer both.Close()
+	withFakeFollower(t, func(t *testing.T, f *fakeFollower) {
 		var notified atomic.Uint64
-		trans := &Transport{
-			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
-			addressChanges: newAddressChangeGuard(), disk: stallFor(t.Context(), 0),
-			notifier: newCommitNotifier(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
-				notified.Store(args.LeaderCommitIndex)
-			}),
-		}
-		defer trans.notifier.close()
+		f.leader.notifier = newCommitNotifier(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
+			notified.Store(args.LeaderCommitIndex)
+		})
+		defer f.leader.notifier.close()
 		for _, index := range []uint64{5, 6} {
-			go func() {
-				rpc := <-both.Consumer()
-				rpc.Respond(&raft.AppendEntriesResponse{Term: 1, Success: index == 5}, nil)
-			}()
+			f.answers <- raft.RPCResponse{Response: &raft.AppendEntriesResponse{Term: 1, Success: index == 5}}
 			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 1}}}
-			if err := trans.AppendEntries("n2", "n2:7201", args, new(raft.AppendEntriesResponse)); err != nil {
+			if err := f.leader.AppendEntries("n2", "n2:7201", args, new(raft.AppendEntriesResponse)); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second) // virtual time
