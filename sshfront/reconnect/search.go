@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -56,7 +58,7 @@ func Persist[T io.Closer](ctx context.Context, nodes []string, dial Dial[T], wai
 	}()
 	begin := func(i int, delay time.Duration) {
 		running.Go(func() {
-			if delay > 0 && !Sleep(ctx, delay) {
+			if delay > 0 && !wakeup.Sleep(ctx, delay) {
 				results <- attempt[T]{index: i, err: ctx.Err()}
 				return
 			}
@@ -121,15 +123,4 @@ func withoutError(nodes []string, errs []error) (rest []string) {
 		}
 	}
 	return rest
-}
-
-// Sleep waits for d, or until ctx ends. It returns false if ctx has ended.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
-	}
-	return ctx.Err() == nil
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"moniker/sshfront/wakeup"
 )
 
 // fakeNodes dials nodes whose names say what they do.
@@ -30,12 +32,12 @@ func (f *fakeNodes) dial(ctx context.Context, node string) (fakeConn, error) {
 	case "down":
 		return fakeConn{}, errors.New("refused")
 	case "dark":
-		Sleep(ctx, 5*time.Second)
+		wakeup.Sleep(ctx, 5*time.Second)
 		return fakeConn{}, errors.New("timed out")
 	case "late": // its login completes just when the search ends
 		<-ctx.Done()
 	case "slow":
-		Sleep(ctx, 2*time.Second)
+		wakeup.Sleep(ctx, 2*time.Second)
 	}
 	f.open.Add(1)
 	return fakeConn{node, &f.open}, nil

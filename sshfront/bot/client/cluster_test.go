@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/sshfront/reconnect"
+	"moniker/sshfront/wakeup"
 	"moniker/test/support/fake"
 	"moniker/test/support/testkey"
 )
@@ -136,7 +136,7 @@ func (s *sshCluster) serveBot(node string, ch ssh.Channel) {
 			return
 		}
 		s.record(&s.log, node+" "+r.Do)
-		if !reconnect.Sleep(s.Context(), time.Duration(s.delay.Load())) {
+		if !wakeup.Sleep(s.Context(), time.Duration(s.delay.Load())) {
 			return
 		}
 		if r.Do == "hello" {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/sshfront/reconnect"
+	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -49,7 +50,7 @@ func (l *reconnectLoop) withSlowNodesLast(nodes []string) []string {
 
 // beginRound waits until the next round is due, and returns it. The round has no nodes if ctx ends first.
 func (l *reconnectLoop) beginRound(ctx context.Context) *round {
-	if !reconnect.Sleep(ctx, time.Until(l.nextRound)) {
+	if !wakeup.Sleep(ctx, time.Until(l.nextRound)) {
 		return &round{}
 	}
 	l.nextRound = time.Now().Add(reconnectInterval)
@@ -130,7 +131,7 @@ func (c *Client) watch(ctx context.Context, p pinger, silent chan<- (<-chan stru
 
 // awaitNextPing waits until a ping is due. It returns false if ctx ends first.
 func (c *Client) awaitNextPing(ctx context.Context) bool {
-	if !reconnect.Sleep(ctx, busyPingInterval) {
+	if !wakeup.Sleep(ctx, busyPingInterval) {
 		return false
 	}
 	select {
@@ -166,7 +167,7 @@ func (c *connection) handleSilence(answered <-chan struct{}) error {
 		found = c.dialFirst(ctx, c.beginRound(ctx))
 	}
 	if c.hasCall(func(pc *pendingCall) bool { return pc.written && pc.Do == "command" }) {
-		reconnect.Sleep(ctx, commandGrace)
+		wakeup.Sleep(ctx, commandGrace)
 	}
 	select {
 	case <-answered:
