@@ -69,7 +69,7 @@
 //	terminal/timeline  turns events into rows of text
 //	chat/mention       decides whom a message addresses
 //	text/match         finds a nickname, a keyword or a search term in a text
-//	chat/texts         formats refusals and notices
+//	chat/texts         words refusals and notices, and says which package a sentence belongs in
 //	text/lang          translates them
 //	text/fsmtime       converts the state's times
 //	text/markup        parses the author's formatting
@@ -119,7 +119,7 @@
 //   - /history reads up to 1,000 messages or 256 KiB. Exec commands and bots read one page at a time.
 //   - If the archive does not answer in 5 s, a page has only the messages in memory, and reports the others as
 //     unavailable.
-//   - Lists hold the state's lock for one group of sessions or 500 rows at a time.
+//   - Lists hold the state's lock for one group of sessions or 500 records at a time.
 //   - Tab completion visits at most 5,000 members, and the sessions in larger rooms. Once the cluster knows over 500
 //     users, it counts as a read in the rate limit. The Crowd benchmarks of package slash measure lists and
 //     completion.

@@ -1,6 +1,6 @@
 // Package bot serves chat bots over the SSH subsystem moniker-json. A bot and its node exchange JSON objects, one per
 // line. docs/bots.md explains the protocol to bot authors, and schema.json describes every object. Package client
-// implements the client side in Go. Package host enforces login access, read access and rate limits. Package chat
+// implements the client side in Go. Package host applies the rules of admission, of reading and of rates. Package chat
 // implements the operations. This package words the errors of the protocol, and package texts says where other
 // sentences belong.
 //
@@ -9,8 +9,9 @@
 //   - A bot receives the events of the places that it may read, in order. If it reconnects and passes the ID of the
 //     last event that it saw, it first receives the events that it missed.
 //   - Each request is answered once per connection. The node retries a request until the cluster responds, except
-//     that slash commands are never retried. If the bot resends a message with the same request ID, on any node, the
-//     message is not posted twice. A different message that reuses the ID is posted normally.
+//     for a slash command that posts nothing and may have been applied. If the bot resends a message with the same
+//     request ID, on any node, the message is not posted twice. A different message that reuses the ID is posted
+//     normally.
 //   - A bot that floods or stops reading affects only itself. Each bot has one goroutine for its input and one for
 //     everything else. The second goroutine writes nothing new while the bot is not reading.
 //

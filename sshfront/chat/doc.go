@@ -15,6 +15,9 @@
 // what a session may read (delivery) and whom a call rings (calls). Package sshfront lists them. The permissions
 // themselves are in package fsm: see State.MayLogIn, State.MayCall and rights.go.
 //
+// This package words the refusals, questions and results of its operations. Package texts says where other sentences
+// belong.
+//
 // The caller decides which place an input line applies to. At a terminal, package queue holds back lines that were
 // typed for a different place.
 //

@@ -71,9 +71,9 @@ func (c command) send() int {
 	if !ok {
 		return exit
 	}
-	s := sendCommand{sendArgs: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxRows: host.MaxRows}, warned: map[string]bool{}}
+	s := sendCommand{sendArgs: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxLines: host.MaxLines}, warned: map[string]bool{}}
 	if s.lines {
-		s.packer.MaxRows = 1
+		s.packer.MaxLines = 1
 	}
 	if s.call {
 		s.callState = callPending

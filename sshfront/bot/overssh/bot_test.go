@@ -72,7 +72,7 @@ func TestInvalidBotRequestsAreRefused(t *testing.T) {
 		{`{"do":"say","id":"4","to":"echo","text":"x"}`, "bad request"},
 		{`{"do":"say","id":"5","room":"#lobby","text":"\u0007"}`, "bad request"},
 		{`{"do":"say","id":"6","room":"#lobby","text":"` + strings.Repeat("x", 16_000) + `"}`, "too long"},
-		{`{"do":"say","id":"7","room":"#lobby","text":"` + strings.Repeat(`x\n`, host.MaxRows) + `x"}`, "too long"},
+		{`{"do":"say","id":"7","room":"#lobby","text":"` + strings.Repeat(`x\n`, host.MaxLines) + `x"}`, "too long"},
 		{`{"do":"offer","id":"8","commands":[{"name":"help"}]}`, "bad request"},
 		{`{"do":"offer","id":"9","commands":[{"name":"w"}]}`, "bad request"},
 		{`{"do":"offer","id":"10","bot":false,"commands":[{"name":"remind"}]}`, "bad request"},

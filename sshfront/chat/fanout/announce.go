@@ -80,8 +80,8 @@ func isAnnouncedLogin(st *fsm.State, e *turn.Event) bool {
 // login.
 func wasAlreadyConnected(st *fsm.State, e *turn.Event) bool {
 	return slices.ContainsFunc(st.Lease().Connections(st.Lease().SessionsOf(e.Identity)), func(sid id.Session) bool {
-		row, _ := st.Lease().Session(sid)
-		return sid != e.Session && row.Since <= e.At
+		session, _ := st.Lease().Session(sid)
+		return sid != e.Session && session.Since <= e.At
 	})
 }
 

@@ -126,8 +126,8 @@ func (h *Host) leader() (name string, isServing bool) {
 	return health.Leader, health.State == Serving
 }
 
-// MaxRows is the maximum number of lines in a message. A longer message would push all other messages off the screen.
-const MaxRows = 60
+// MaxLines is the maximum number of lines in a message. A longer message would push all other messages off the screen.
+const MaxLines = 60
 
 // TextLimit returns how many characters a message may have.
 func (h *Host) TextLimit() int {

@@ -1,6 +1,6 @@
 // Package session runs the session of one user at a terminal, or of a program whose input is piped into `ssh -T`. It
 // claims a nickname for the user, sends their input to the cluster, and shows them the cluster's events. The rules
-// that terminals, pipes, exec commands and bots have in common are in package host.
+// that terminals, pipes, exec commands and bots have in common are applied by package host.
 //
 // # Guarantees
 //

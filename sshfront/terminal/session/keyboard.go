@@ -407,8 +407,8 @@ func explainTooLong(in lang.Lang, l slash.Line, limit int) string {
 	if size > allowed {
 		return in.Text("%s; a message holds %s", lang.Count(size, "character"), texts.FormatCount(limit))
 	}
-	if rows := strings.Count(l.Typed, "\n") + 1; rows > host.MaxRows {
-		return in.Text("%s; a message holds %s", lang.Count(rows, "line"), texts.FormatCount(host.MaxRows))
+	if rows := strings.Count(l.Typed, "\n") + 1; rows > host.MaxLines {
+		return in.Text("%s; a message holds %s", lang.Count(rows, "line"), texts.FormatCount(host.MaxLines))
 	}
 	return ""
 }

@@ -62,7 +62,7 @@ func (s *pasteState) prepareSplit(l slash.Line, limit int) int {
 	if l.Command {
 		return 0
 	}
-	p := packer.Packer{MaxChars: limit - 1, MaxRows: host.MaxRows} // Leave room for escaping a leading slash.
+	p := packer.Packer{MaxChars: limit - 1, MaxLines: host.MaxLines} // Leave room for escaping a leading slash.
 	p.Add([]byte(l.Text))
 	p.End()
 	var parts []string

@@ -65,7 +65,7 @@ func TestResumeStateIsValidatedAsUntrustedInput(t *testing.T) {
 		r.apply(fsm.Post{Session: bobSession, Token: r.token("bob"), To: "alice", Text: "psst"})
 		spy := connectResumed(r, resume.Where{Place: aliceBobConversation, Room: "#lobby", With: "bob"})
 		defer spy.hangUp()
-		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", host.MaxRows) + "x"})
+		tall := connectResumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", host.MaxLines) + "x"})
 		defer tall.hangUp()
 		if said, shown := r.postedTexts("#lobby"), spy.out.String(); said != "" ||
 			strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {

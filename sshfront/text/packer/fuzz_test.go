@@ -17,10 +17,10 @@ func FuzzPipedText(f *testing.F) {
 	f.Add([]byte("one\r\n\r"), []byte("word \t\x1b[m🎉"), uint32(9000), uint16(6), uint8(3))
 	f.Fuzz(func(t *testing.T, head, piece []byte, times uint32, readSize uint16, rows uint8) {
 		text := slices.Concat(head, slices.Repeat(piece, int(times)%(2*maxReadAhead/max(len(piece), 1)+1)))
-		p := Packer{MaxChars: 100, MaxRows: 1 + int(rows)%60}
+		p := Packer{MaxChars: 100, MaxLines: 1 + int(rows)%60}
 		take := func() bool {
 			m, ok := p.Next(false)
-			if ok && (!utf8.ValidString(m) || utf8.RuneCountInString(m) > p.MaxChars || strings.Count(m, "\n") >= p.MaxRows || strings.TrimSpace(m) == "") {
+			if ok && (!utf8.ValidString(m) || utf8.RuneCountInString(m) > p.MaxChars || strings.Count(m, "\n") >= p.MaxLines || strings.TrimSpace(m) == "") {
 				t.Fatalf("a message is %.300q", m)
 			}
 			return ok

@@ -36,7 +36,7 @@ const (
 // Packer splits a text into messages. Set its limits before the first use.
 type Packer struct {
 	MaxChars int // maximum characters per message
-	MaxRows  int
+	MaxLines int
 
 	decoder     plain.Decoder
 	buf         []byte // decoded text
@@ -50,8 +50,8 @@ type Packer struct {
 	chars   int    // number of characters in the line field
 	hasLine bool
 
-	current    []byte // message being built, with \n after each line
-	size, rows int    // characters and lines in the current message
+	current     []byte // message being built, with \n after each line
+	size, lines int    // characters and lines in the current message
 }
 
 // Full reports whether the buffer has no room for another chunk and the line that the decoder holds back.
@@ -132,7 +132,7 @@ func completeRunesLen(b []byte) int {
 func (p *Packer) Next(flush bool) (text string, ok bool) {
 	for p.hasLine || p.takeLine() {
 		switch {
-		case p.rows > 0 && (p.size+p.chars > p.MaxChars || p.rows >= p.MaxRows):
+		case p.lines > 0 && (p.size+p.chars > p.MaxChars || p.lines >= p.MaxLines):
 			if text, ok := p.finishMessage(); ok {
 				return text, true
 			}
@@ -141,7 +141,7 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 		default:
 			p.current = append(append(p.current, p.line...), '\n')
 			p.size = p.size + p.chars + 1
-			p.rows = p.rows + 1
+			p.lines = p.lines + 1
 			p.hasLine = false
 		}
 	}
@@ -200,7 +200,7 @@ func (p *Packer) splitLongLine() {
 	if lastSpace > end/2 {
 		end = lastSpace
 	}
-	p.current, p.rows = append(append(p.current, p.line[:end]...), '\n'), p.MaxRows
+	p.current, p.lines = append(append(p.current, p.line[:end]...), '\n'), p.MaxLines
 	p.line, p.chars = p.line[end:], p.chars-utf8.RuneCountInString(p.line[:end])
 }
 
@@ -212,6 +212,6 @@ func (p *Packer) finishMessage() (text string, ok bool) {
 	}
 	p.current = p.current[:0]
 	p.size = 0
-	p.rows = 0
+	p.lines = 0
 	return text, ok
 }

@@ -20,7 +20,7 @@ import (
 // packInChunks feeds a text to a Packer in chunks of the given size and returns the messages.
 func packInChunks(t *testing.T, text string, size, rows int) (all []string, err error) {
 	t.Helper()
-	p := Packer{MaxChars: 100, MaxRows: rows}
+	p := Packer{MaxChars: 100, MaxLines: rows}
 	drain := func() {
 		for m, ok := p.Next(false); ok; m, ok = p.Next(false) {
 			if n := utf8.RuneCountInString(m); n > 100 || strings.Count(m, "\n") >= rows {
@@ -136,7 +136,7 @@ func TestBlankTextProducesNoMessage(t *testing.T) {
 
 func TestManyShortLinesUseBoundedMemory(t *testing.T) {
 	piece := []byte(strings.Repeat("y\n", MaxChunk/2))
-	p := Packer{MaxChars: 4000, MaxRows: 1}
+	p := Packer{MaxChars: 4000, MaxLines: 1}
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)

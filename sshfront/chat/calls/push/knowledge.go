@@ -27,7 +27,7 @@ type observation struct {
 
 // knowledge is what a node has learned about the ntfy server. Its methods are pure functions.
 type knowledge struct {
-	misses     int    // the requests in a row that have not got through
+	misses     int    // the consecutive requests that have not got through
 	miss       answer // the last of them
 	pushMissed bool   // the last push has not got through, and no check has missed since
 

@@ -24,7 +24,7 @@ const maxInFlight = 16
 type limiter struct {
 	mu         sync.Mutex
 	next       time.Time
-	pause      time.Duration // doubles with each failure in a row
+	pause      time.Duration // doubles with each consecutive failure
 	doubled    time.Time     // when pause last grew
 	pacedUntil time.Time
 	cause      *lang.Phrase // the last failure that caused a pause
