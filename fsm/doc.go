@@ -21,8 +21,8 @@
 //     room names look alike (package room).
 //   - Every grant of a nickname has a larger fencing token than all earlier grants. A Post changes nothing if it
 //     carries a stale token, or if it comes from a session whose node lease has ended.
-//   - A [Tap] is the only message without a session. It changes nothing unless it carries its user's current push topic,
-//     and that topic is not exposed. It is posted under a nickname that the user owns at that entry.
+//   - A [Tap] is the only message without a session. It changes nothing unless it carries its user's current push
+//     topic, and that topic is not exposed. It is posted under a nickname that the user owns at that entry.
 //   - Cluster time comes from the timestamp that the leader puts into each entry, and never goes backwards. Deadlines
 //     take effect only in a Tick.
 //   - A numbered command is executed exactly once (package stream).
@@ -128,5 +128,6 @@
 //
 // A release with a new level freezes it before the tag. Write a test like level5_hash_test.go, whose logs reach every
 // rule that the level adds, and which pins its new bounds. Put the hash that it prints into its constant, and append
-// that constant to the list in frozenLevel. From then on, the level's lines in the golden files cannot change.
+// that constant to the list in frozenLevel. From then on, the level's lines in the golden files cannot change. Only the
+// test of the newest frozen level runs with -short.
 package fsm

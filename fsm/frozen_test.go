@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "write the stories, and the lines of the
 // frozenLevel is the highest feature level that must never change. A level is frozen by appending the hash of its
 // replayed logs to this list.
 const frozenLevel = uint64(len([...]string{
-	hashOfLevel1, hashOfLevel2, hashOfLevel3, hashOfLevel4, hashOfLevel5, hashOfLevel6, hashOfLevel7,
+	hashOfLevel1, hashOfLevel2, hashOfLevel3, hashOfLevel4, hashOfLevel5, hashOfLevel6, hashOfLevel7, hashOfLevel8,
 }))
 
 // The changelog gets its date before a release is tagged, so no release has a level that can still change.
