@@ -221,8 +221,8 @@ func (n *Node) setUpMembership(c Config) (err error) {
 	return err
 }
 
-// backgroundLoops returns the functions that Run starts, each in its own goroutine. They return when ctx ends. Their
-// order is only for the reader, because Run starts and stops all of them together.
+// backgroundLoops returns the functions that Run starts, each in its own goroutine. They return when ctx ends, or
+// earlier if their work is done. Their order is only for the reader, because Run starts and stops all of them together.
 func (n *Node) backgroundLoops(ctx context.Context) []func() {
 	others := archiver.Others{View: n.view, Timing: n.timing, Peers: n.peers, Read: n.reader.Read, Log: n.store.Log, Snapshots: n.store.Snapshots}
 	return []func(){
@@ -254,7 +254,7 @@ func (n *Node) backgroundLoops(ctx context.Context) []func() {
 		// These loops measure the disk and the other nodes, and log what operators need to know.
 		func() { n.disk.Run(ctx, n.machine.Changed) },
 		func() { n.survey.Run(ctx, n.onPeersMeasured) },
-		func() { n.survey.RunRefreshes(ctx) },
+		func() { n.survey.RunRefreshes(ctx) }, // fetches the reports about pushes more often after a call
 		func() { membership.LogDepartures(ctx, n.env, n.view, n.machine) },
 
 		// These loops stop a node that cannot trust its store or its state.

@@ -18,8 +18,9 @@
 //
 // Five sets of log ranges say what an archive lacks. The store keeps three of them, in archival.Coverage. Gaps may lack
 // rows and erasures, Holes lack only rows, and Lost has the ranges whose loss was accepted. The other two are marks on
-// gaps and holes, and exist only in memory. Sought is not in this node's log. Unfillable is the part of Sought that no
-// member has completely. While a damaged store waits for its repair, the node reports the whole log as a gap.
+// gaps and holes, and exist only in memory. Sought marks the ranges for which this node has searched its own log in
+// vain. Unfillable is the part of Sought that no member has completely. While a damaged store waits for its repair, the
+// node reports the whole log as a gap.
 //
 // In this table, "none" means that a range is in no set. A range loses both marks when it is neither a gap nor a hole.
 //
@@ -63,7 +64,7 @@
 //
 //	store.go     the storage interface
 //	archiver.go  the queue and the coverage
-//	write.go     the only code that modifies the store
+//	write.go     the only code that modifies the store, apart from the rebuild in damage.go
 //	read.go      queries
 //	backup.go    exporting to and importing from a backup
 //	damage.go    checking and repairing the store

@@ -3,6 +3,9 @@
 // Every decision is a function of the state and of what the client has presented, so all interfaces decide alike. The
 // state machine checks users and keys again when it applies a login. Only this package enforces network bans.
 //
+// fsm.State.MayLogIn has the rules for a user who has no client at present. Pushes, taps and the roll ask that method, so
+// a new rule that locks a user out belongs there too.
+//
 //	admission.go  the rules; networks.go matches banned networks
 //	verdict.go    their result, and what the client and the log are told
 //	nick.go       the nickname of a login, and the refusal of a job that has a person's key

@@ -1,4 +1,5 @@
-// Package auditlog records the changes by which a cluster operator gives access to a private room.
+// Package auditlog records that a cluster operator joins a private room, or invites to it, without being a member.
+// Package chat decides which changes those are, in Change.Audit.
 //
 // The audit entry is committed before its change, and the change is not proposed without it. If this node learns that
 // the room is private only when the change is answered, the entry is written afterwards.
@@ -17,6 +18,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat/propose"
 )
+
+// changeTimeout limits the wait for a change and its entries, including leader changes.
+const changeTimeout = time.Minute
 
 // maxResultWait limits how long the answer to an operator's change waits for the result to be written to the audit
 // log.
@@ -46,7 +50,7 @@ type Writer struct {
 // Start stops waiting for the previous change, and proposes c. It calls done once, on another goroutine.
 func (w *Writer) Start(c Change, done func(fsm.Answer, error)) {
 	w.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), propose.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 	w.cancel = cancel
 	w.running.Go(func() { done(w.apply(ctx, c)) })
 }

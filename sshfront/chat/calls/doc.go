@@ -9,7 +9,7 @@
 //
 //	caller.go      the user who calls, or asks for a roll
 //	words.go       whether a text asks for a call or an @here
-//	permission.go  who may call, and what the author of a refused call is told
+//	permission.go  what the author of a refused call is told; fsm/calls.go decides who may call
 //	reach.go       whom a call of a room alerts, and whom the caller must phone
 //	direct.go      the same for a call of one user
 //	phones.go      whose phone can ring, and what the caller is told if pushes fail

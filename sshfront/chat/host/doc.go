@@ -24,8 +24,9 @@
 //	name, err := client.LoginNick(kind, "")        choose the nickname
 //	user := client.NewAttachment(kind, wake, wake) open a local seat; nothing is proposed yet
 //	defer user.Close(how, reason, timeout)
-//	user.Login(ctx, name)                          claim a nickname, which starts the session
-//	user.Wait(cost, now), user.Apply               wait for the rate limit, and propose a change
+//	n, err := user.Actor().ParseNickToClaim(name)
+//	user.Login(ctx, n)                             claim the nickname, which starts the session
+//	user.TakeRateToken(cost, now), user.Apply      obey the rate limit, and propose a change
 //	reader := user.Events.NewReader()              reader.Next returns events
 //	user.Check()                                   after each wake-up, check whether the session has ended
 //

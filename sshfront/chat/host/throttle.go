@@ -14,9 +14,9 @@ import (
 	"moniker/sshfront/wakeup"
 )
 
-// Wait checks the rate limit without blocking. If a request is allowed now, Wait counts it and returns the zero time.
-// Otherwise it returns the time at which the request will be allowed.
-func (a *Attachment) Wait(cost ratelimit.Cost, now time.Time) time.Time {
+// TakeRateToken checks the rate limit without blocking. If a request is allowed now, it counts the request and returns
+// the zero time. Otherwise it returns the time at which the request will be allowed.
+func (a *Attachment) TakeRateToken(cost ratelimit.Cost, now time.Time) time.Time {
 	h := a.client.host
 	at := h.RateLimiter.Take(a.rateKey(cost), now)
 	if !at.IsZero() && !a.throttled {

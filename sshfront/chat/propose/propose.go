@@ -7,7 +7,7 @@
 //     Under `moniker chat` the line stays queued, and is sent again here or on the next node.
 //   - A bot's connection plans the request again, without a time limit, and delivers events meanwhile. After an unknown
 //     outcome it repeats only an idempotent request.
-//   - An exec command blocks, and proposes the same change again for at most Timeout. Its exit status says whether the
+//   - An exec command blocks, and proposes the same change again for a limited time. Its exit status says whether the
 //     outcome is known.
 package propose
 
@@ -20,12 +20,8 @@ import (
 	"moniker/sshfront/text/lang"
 )
 
-const (
-	// RetryInterval is how long an exec command or bot waits before it retries a proposal.
-	RetryInterval = 200 * time.Millisecond
-	// Timeout is the total time that a blocking caller waits for an answer, including leader changes.
-	Timeout = time.Minute
-)
+// RetryInterval is how long an exec command or bot waits before it retries a proposal.
+const RetryInterval = 200 * time.Millisecond
 
 // Every error of a proposal matches one of these errors with errors.Is.
 var (

@@ -5,11 +5,11 @@
 //
 // A sentence for the user has one home. Take the first case that applies:
 //
-//  1. Two packages would each have to spell it out. It stands here, and both call it.
-//  2. It words a decision of the state machine, which has no words of its own. It stands here. These decisions are the
-//     meaning of a refusal's code, the end of a session, the fate of a nickname, and a change to a room's properties,
-//     to a user's rights in it or to a user's keys.
-//  3. It stands beside the code that decides to say it, whichever interface prints it. Package chat therefore has the
+//  1. Two packages would each have to spell it out. Put it in this package, and let both call it.
+//  2. It words a decision of the state machine, which has no words of its own. Put it in this package. These
+//     decisions are the meaning of a refusal's code, the end of a session, the fate of a nickname, and a change to a
+//     room's properties, to a user's rights in it or to a user's keys.
+//  3. Otherwise put it beside the code that decides to say it, whichever interface prints it. Package chat has the
 //     refusals, questions and results of an operation, and package chathistory says why messages are missing. An
 //     interface has its own usage, help and lists. Package timeline has what a terminal shows unasked, such as the
 //     greeting, joins, leaves and renames.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"moniker/fsm"
 	"moniker/sshfront/chat"
@@ -11,11 +12,14 @@ import (
 	"moniker/sshfront/text/lang"
 )
 
+// retryTimeout is the total time that a command waits for the answer to one change, including leader changes.
+const retryTimeout = time.Minute
+
 // applyWithRetries proposes a change and waits for the answer. Its command must be idempotent. The retries stop when
 // the state machine accepts or refuses the command, or when the node declines it. Any error is a *host.End, or matches
 // an error of package propose.
 func (s *Session) applyWithRetries(ctx context.Context, idempotencyKey string, change chat.Change) (fsm.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, propose.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	for unsure := propose.ErrUnsent; ; {
 		answer, err := propose.Await(ctx, func(done func(fsm.Answer, error)) { s.Apply(idempotencyKey, change, done) })

@@ -76,7 +76,7 @@ func (s *Sender) Wait() time.Duration {
 		return 0
 	}
 	now := time.Now()
-	if at := s.user.Wait(ratelimit.Write, now); !at.IsZero() {
+	if at := s.user.TakeRateToken(ratelimit.Write, now); !at.IsZero() {
 		return at.Sub(now)
 	}
 	return 0

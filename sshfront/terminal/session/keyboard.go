@@ -142,7 +142,7 @@ func (k *keyboard) expandReplyInDraft(before string) {
 // other text unchanged.
 func (k *keyboard) expandReply(text string) string {
 	rest, is := slash.CutReply(text)
-	if !is || k.kind == clientkind.Pipe || k.lifecycle.phase != attached || !k.user.Wait(ratelimit.Read, time.Now()).IsZero() {
+	if !is || k.kind == clientkind.Pipe || k.lifecycle.phase != attached || !k.user.TakeRateToken(ratelimit.Read, time.Now()).IsZero() {
 		return text
 	}
 	call := k.commandContext()
@@ -448,7 +448,7 @@ func (k *keyboard) completeWord(a line.Action) {
 		return
 	}
 	costly := fsm.Query(k.host.View, func(st *fsm.State) bool { return st.Users().Len() > maxUsersForFreeCompletion })
-	if costly && !k.user.Wait(ratelimit.Read, time.Now()).IsZero() {
+	if costly && !k.user.TakeRateToken(ratelimit.Read, time.Now()).IsZero() {
 		k.queue.StatusHint = k.screen.Text("rate limit: Tab has completed nothing")
 		return
 	}

@@ -67,7 +67,7 @@ func (r *lineRunner) admitLine(l slash.Line) bool {
 // limit.
 func (r *lineRunner) throttleLine(l slash.Line) bool {
 	now := time.Now()
-	r.throttledUntil = r.user.Wait(rateLimitCost(l), now)
+	r.throttledUntil = r.user.TakeRateToken(rateLimitCost(l), now)
 	if r.throttledUntil.IsZero() {
 		r.lifecycle.extendLinger(now)
 		return false

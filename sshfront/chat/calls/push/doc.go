@@ -15,8 +15,8 @@
 // The leader sends while it has a majority, and a voter stands in while the leader cannot push (package pushstate). No
 // node stores anything, or knows what another has pushed. A node that takes over pushes the unread calls of the last 15
 // minutes, and the other messages of that time that are in memory, unless it has pushed them itself. A failover or a
-// stand-in may therefore repeat a push. No node pushes a call that its user has tapped, or an older call of that
-// mailbox and place.
+// stand-in may therefore repeat a push. No node pushes a call that its user has tapped, or an older call in that
+// place which has the same interval.
 //
 // The push of a call has a button, which package tap supplies and listens for. That package shares the client for ntfy,
 // but its requests affect neither the limiter nor what the node knows about its pushes.
@@ -27,17 +27,17 @@
 // One loop polls the feed each second and after each call. It starts one request at a time, or up to 16 for calls. It
 // holds the state's lock only for lookups, and nothing waits for it, so a slow ntfy server delays only pushes.
 //
-//	node.go       what a node offers to the chat and to the other nodes, with or without an ntfy server
-//	role.go       whether this node sends
-//	pusher.go     the loop, and the test that a user asks for
-//	scan.go       finds new messages and the users to whom they are addressed
-//	mailbox.go    one user's waiting messages, and when they are due: rules 1, 3, 4 and 5
-//	backoff.go    rule 6
-//	schedule.go   which mailbox is served next
-//	compose.go    what a push says: rule 2
-//	ntfy.go       the requests
-//	link.go       the link that subscribes a phone
-//	limiter.go    pauses all pushes when the server fails or limits the rate
-//	knowledge.go  what the answers of the server say about the node's ability to push
-//	monitor.go    schedules the checks, and holds that knowledge
+//	node.go         what a node offers to the chat and to the other nodes, with or without an ntfy server
+//	role.go         whether this node sends
+//	pusher.go       the loop, and the test that a user asks for
+//	scan.go         finds new messages and the users to whom they are addressed
+//	mailbox.go      one user's waiting messages, and when they are due: rules 1, 3, 4 and 5
+//	backoff.go      rule 6
+//	schedule.go     which mailbox is served next
+//	compose.go      what a push says: rule 2
+//	ntfy.go         the requests
+//	link.go         the link that subscribes a phone
+//	serverpause.go  pauses all pushes when the server fails or limits the rate
+//	knowledge.go    what the answers of the server say about the node's ability to push
+//	monitor.go      schedules the checks, and holds that knowledge
 package push

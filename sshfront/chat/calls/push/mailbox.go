@@ -18,6 +18,8 @@ const (
 	unreadDelay = 30 * time.Second
 	minDelay    = 5 * time.Second // lets read positions that an election has held up reach the new leader
 
+	// minInterval is a phone's shortest interval for calls, for other messages and for tests. The manual promises it, and
+	// tap.tapInterval and session.ownCallWatch depend on it.
 	minInterval = time.Minute
 	maxInterval = 8 * time.Minute
 
@@ -45,8 +47,8 @@ type lane byte
 
 // The lanes, in the order in which they are served.
 const (
-	personalCalls lane = iota // the calls of people, and all calls of one user
-	botCalls                  // the calls of rooms by bots, which a storm repeats
+	personalCalls lane = iota // the calls by people, and all calls in direct messages
+	botCalls                  // the calls to rooms by bots, which a storm repeats
 	mentions                  // all other messages for the user
 )
 
