@@ -136,7 +136,7 @@ func (a Actor) lastDirectMessageAuthor() (writer User, found bool) {
 
 // findMessage looks up a message by ID in all of the actor's places, including messages from ignored users.
 func (a Actor) findMessage(at id.Event) (archival.Row, bool) {
-	reader := a.readerWithIgnored()
+	reader := a.ReaderWithIgnored()
 	recent := reader
 	recent.Archive = nil
 	if row, found := recent.Find("", at); found {

@@ -190,7 +190,7 @@ func (a Actor) mayHaveMessages(place string) bool {
 
 // mayHaveMatch reports whether any message matches q. It also returns true if the search could not be completed.
 func (a Actor) mayHaveMatch(q chathistory.Query) bool {
-	cursor := a.readerWithIgnored().Open(q)
+	cursor := a.ReaderWithIgnored().Open(q)
 	rows, missing := cursor.Next(chathistory.Budget{Rows: 1, Pages: 1})
 	return len(rows) > 0 || !cursor.Done() || missing.Unavailable != nil
 }

@@ -84,7 +84,7 @@ func (a Actor) lastDirectMessageWith(name string) (last archival.Row, complete b
 		}
 		return strings.EqualFold(theirs, name) && a.hasSeen(&r.Message)
 	}}
-	reader := a.readerWithIgnored()
+	reader := a.ReaderWithIgnored()
 	recent := reader
 	recent.Archive = nil
 	if row, found := recent.First(q); found || a.Kind.IsPerson() {

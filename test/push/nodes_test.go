@@ -14,6 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
+	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/host"
 	"moniker/test/sim"
 	"moniker/test/support/fake"

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/host"
 	"moniker/test/sim"

@@ -50,13 +50,19 @@ func (c *Client) Throttle(ctx context.Context, cost ratelimit.Cost) error {
 // TryCode rate-limits attempts to use a /key add code. If the attempt is allowed, it returns the proof derived from
 // the code. Otherwise it returns how long the client must wait.
 func (c *Client) TryCode(code keycode.Code, now time.Time) (keyring.Proof, time.Duration) {
+	if wait := c.host.RateLimiter.TakeCodeAttempt(c.key, now); wait > 0 { // before the proof, which is slow to compute
+		return keyring.Proof{}, wait
+	}
 	var proof keyring.Proof
 	open := false
 	c.host.View(func(st *fsm.State) {
 		proof = code.Proof(st.Cluster())
 		_, open = st.Keys().Code(proof, st.Time())
 	})
-	if wait := c.host.RateLimiter.TakeCodeAttempt(c.key, open, now); wait > 0 {
+	if open {
+		return proof, 0
+	}
+	if wait := c.host.RateLimiter.TakeWrongCode(); wait > 0 {
 		return keyring.Proof{}, wait
 	}
 	return proof, 0

@@ -114,12 +114,18 @@ func (l *Limiter) Charge(k Key, now time.Time) {
 }
 
 // TakeCodeAttempt counts an attempt to use a /key add code with an SSH key, and returns zero if it is allowed.
-// Otherwise it returns how long the client must wait. isKnown says whether the state has that code.
-func (l *Limiter) TakeCodeAttempt(key id.Fingerprint, isKnown bool, now time.Time) time.Duration {
+// Otherwise it returns how long the client must wait.
+func (l *Limiter) TakeCodeAttempt(key id.Fingerprint, now time.Time) time.Duration {
 	if at := l.Take(Key{Who: key.Own(), Cost: codeAttempt}, now); !at.IsZero() {
 		return at.Sub(now)
 	}
-	if !isKnown && !l.wrongCodes.Allow() {
+	return 0
+}
+
+// TakeWrongCode counts an attempt with a code that the state does not have, and returns zero if it is allowed. Otherwise
+// it returns how long the client must wait.
+func (l *Limiter) TakeWrongCode() time.Duration {
+	if !l.wrongCodes.Allow() {
 		return guessInterval
 	}
 	return 0

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/exec/cmdsession"
 	"moniker/sshfront/terminal/line"
 	"moniker/sshfront/terminal/resume"
 	"moniker/sshfront/terminal/screen"
@@ -93,7 +94,7 @@ func TestNicknameGeneratedForReadOnlyCommandIsNotUsedForPosting(t *testing.T) {
 			c.Identify()
 			return c
 		}
-		reader := as("bob").NewCommandSession(true)
+		reader := cmdsession.New(r.host, as("bob"), true)
 		defer reader.End()
 		if err := reader.Open(t.Context()); err != nil || !strings.HasPrefix(reader.Nick().Display, "reader-") {
 			t.Fatalf("the reader is %q: %v", reader.Nick().Display, err)

@@ -65,7 +65,7 @@ func findCall(a chat.Actor, callID id.Event) (history.Message, error) {
 	if callID.IsZero() {
 		return chooseCall(a)
 	}
-	switch rows, missing := readerWithIgnored(a).Get(chathistory.Ref{Place: a.Place, ID: callID}); {
+	switch rows, missing := a.ReaderWithIgnored().Get(chathistory.Ref{Place: a.Place, ID: callID}); {
 	case missing.Unavailable != nil:
 		return history.Message{}, notThere(missing.ExplainUnavailable())
 	case len(rows) == 0, rows[0].Deleted():
@@ -126,18 +126,11 @@ func noOlderThan(a chat.Actor, age id.Duration, q chathistory.Query) chathistory
 
 // findNewest returns the newest message of a query, or nil.
 func findNewest(a chat.Actor, q chathistory.Query) (*archival.Row, chathistory.Missing) {
-	rows, missing := readerWithIgnored(a).Open(q).Next(chathistory.Budget{Rows: 1, Work: maxSearchWork})
+	rows, missing := a.ReaderWithIgnored().Open(q).Next(chathistory.Budget{Rows: 1, Work: maxSearchWork})
 	if len(rows) == 0 {
 		return nil, missing
 	}
 	return &rows[0], missing
-}
-
-// readerWithIgnored returns a history reader that also finds the calls of users whom the actor ignores.
-func readerWithIgnored(a chat.Actor) chathistory.Reader {
-	reader := a.HistoryReader()
-	reader.Ignored = true
-	return reader
 }
 
 // notThere returns the refusal for a roll that does not exist.
