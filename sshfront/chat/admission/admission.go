@@ -4,7 +4,7 @@
 // state machine checks users and keys again when it applies a login. Only this package enforces network bans.
 //
 // fsm.State.MayLogIn has the rules for a user who has no client at present. Pushes, taps and the roll ask that method, so
-// a new rule that locks a user out belongs there too.
+// a new rule that locks a user out belongs there too, at a new feature level.
 //
 //	admission.go  the rules; networks.go matches banned networks
 //	verdict.go    their result, and what the client and the log are told

@@ -94,7 +94,7 @@ func TestNicknameGeneratedForReadOnlyCommandIsNotUsedForPosting(t *testing.T) {
 			c.Identify()
 			return c
 		}
-		reader := cmdsession.New(r.host, as("bob"), true)
+		reader := cmdsession.New(r.host.Host, as("bob"), true)
 		defer reader.End()
 		if err := reader.Open(t.Context()); err != nil || !strings.HasPrefix(reader.Nick().Display, "reader-") {
 			t.Fatalf("the reader is %q: %v", reader.Nick().Display, err)

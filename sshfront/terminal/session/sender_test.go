@@ -56,7 +56,7 @@ func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 		withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 			node := NewHost(host.Config{NodeName: "n2", Cluster: failingCluster{r.cluster, first}, Archive: r.host.Archive})
 			script := node.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
-			s, end := openSender(t, node, script)
+			s, end := openSender(t, node.Host, script)
 			defer end()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*propose.RetryInterval+time.Millisecond) // The context expires between two attempts.
 			defer cancel()
@@ -70,7 +70,7 @@ func TestMessageThatMayHaveBeenSentIsNotReportedAsUnsent(t *testing.T) {
 func TestSenderRunsAllStepsOfChange(t *testing.T) {
 	withLaggingNode(t, func(t *testing.T, r *testEnv, _ *testUser) {
 		program := r.host.NewClient(id.Fingerprint(idOf("ci")), "ci", &net.TCPAddr{})
-		s, end := openSender(t, r.host, program)
+		s, end := openSender(t, r.host.Host, program)
 		defer end()
 		err := s.Do(t.Context(), func(actor chat.Actor) (chat.Change, error) {
 			return slash.Parse("/private #new").Run(slash.Call{Actor: actor}).Change, nil
