@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errSilent   = errors.New("the stream is silent. A proxy must not buffer it")
+	errSilent   = errors.New("the stream is silent. That ends within a minute after an outage. If it lasts, a proxy may be buffering the stream")
 	errTestLost = errors.New("it has not come back. A proxy must not buffer the stream. The node tests again within an hour, or at a restart")
 )
 
