@@ -58,7 +58,7 @@
 //	chat               builds the command for all interfaces, with the Audience and Consent invariants
 //	limit/ratelimit    delays a user who is too fast
 //	chat/host          has the client's session in the cluster, and proposes the command
-//	chat/auditlog      first records that an operator enters or invites to a private room of others
+//	chat/auditlog      first records an operator's join or invitation in a private room of others
 //	chat/propose       says what can become of the proposal
 //
 // The cluster commits the command, and on every node the line reaches the other screens:

@@ -20,7 +20,7 @@ func (u User) Notice(e *turn.Event, place string, prefs profile.Row) string {
 	case e.Kind == turn.Invited && e.To == u.Who:
 		return FormatInvitation(u.Lang, e.Nick, e.Place)
 	case e.Kind == turn.Uninvited && e.To == u.Who:
-		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, ReasonSuffix(u.Lang, e.Text))
+		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, reasonSuffix(u.Lang, e.Text))
 	case e.Kind == turn.TopicSet && here && e.Text == "":
 		return u.Lang.Text("%s removed the topic", e.Nick)
 	case e.Kind == turn.TopicSet && here:
@@ -125,7 +125,7 @@ func (u User) formatDetails(length id.Duration, endless bool, e *turn.Event, pre
 		text += u.Lang.Text(" for %s", DurationAsTyped(length))
 	}
 	if !prefs.Ignoring(e.By) {
-		text += ReasonSuffix(u.Lang, e.Text)
+		text += reasonSuffix(u.Lang, e.Text)
 	}
 	return text
 }
@@ -157,7 +157,7 @@ func RemovalNotices(l lang.Lang, st *fsm.State, who id.Identity) (all []string) 
 			text = l.Text("%s for %s more", text, BanTimeLeft(l, b, st.Time()))
 		}
 		if !st.Profiles().OfUser(who).Ignoring(n.By) {
-			text += ReasonSuffix(l, n.Reason)
+			text += reasonSuffix(l, n.Reason)
 		}
 		all = append(all, text)
 	}

@@ -27,8 +27,8 @@ func Shorten(line string) string {
 	return short
 }
 
-// ReasonSuffix returns ": reason" for appending to a notice, or "" if the reason is empty.
-func ReasonSuffix(l lang.Lang, reason string) string {
+// reasonSuffix returns ": reason" for appending to a notice, or "" if the reason is empty.
+func reasonSuffix(l lang.Lang, reason string) string {
 	if reason == "" {
 		return ""
 	}
@@ -47,7 +47,7 @@ func BanSuffix(l lang.Lang, b ban.Ban, now id.Time) string {
 	case b.Until > 0:
 		text = l.Text(" for %s more", BanTimeLeft(l, b, now))
 	}
-	return text + ReasonSuffix(l, b.Reason)
+	return text + reasonSuffix(l, b.Reason)
 }
 
 // BanTimeLeft returns how much longer a ban lasts.

@@ -16,7 +16,7 @@
 // node stores anything, or knows what another has pushed. A node that takes over pushes the unread calls of the last 15
 // minutes, and the other messages of that time that are in memory, unless it has pushed them itself. A failover or a
 // stand-in may therefore repeat a push. No node pushes a call that its user has tapped, or an older call in that
-// place which has the same interval.
+// place. The calls of rule 6 and the other calls count separately for that.
 //
 // The push of a call has a button, which package tap supplies and listens for. That package shares the client for ntfy,
 // but its requests affect neither the limiter nor what the node knows about its pushes.

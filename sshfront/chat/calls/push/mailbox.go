@@ -18,8 +18,8 @@ const (
 	unreadDelay = 30 * time.Second
 	minDelay    = 5 * time.Second // lets read positions that an election has held up reach the new leader
 
-	// minInterval is a phone's shortest interval for calls, for other messages and for tests. The manual promises it, and
-	// tap.tapInterval and session.ownCallWatch depend on it.
+	// minInterval is a phone's shortest interval for calls, for other messages and for /notify test. The manual promises
+	// it, and tap.tapInterval and session.ownCallWatch depend on it.
 	minInterval = time.Minute
 	maxInterval = 8 * time.Minute
 

@@ -73,7 +73,7 @@ func (p *pusher) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for w.pending.hasNext(p.server.limiter.capacity(time.Now())) && w.role.sends() && p.config.role().sends() {
+		for w.pending.hasNext(p.server.limiter.capacity(time.Now())) && w.role.sends() && p.config.currentRole().sends() {
 			next := w.pending.start()
 			running.Go(func() { results <- p.send(ctx, next) })
 		}
@@ -82,7 +82,7 @@ func (p *pusher) run(ctx context.Context) {
 
 // work is the state of the pusher's loop.
 type work struct {
-	role          Role // at the last poll
+	role          role // at the last poll
 	mailboxes     mailboxes
 	calls, others scanner
 	pending       *schedule
@@ -107,23 +107,23 @@ func (p *pusher) scanCalls(w *work) bool {
 // poll brings the mailboxes up to date, and schedules the pushes that are due. Every node collects calls, because a storm
 // can push one out of memory before the node takes over.
 func (p *pusher) poll(w *work) {
-	role := p.config.role()
-	if role == StandIn && w.role != StandIn {
+	current := p.config.currentRole()
+	if current == roleStandIn && w.role != roleStandIn {
 		p.config.Logger.Info("this node rings the phones, because the leader cannot")
 	}
-	w.role = role
+	w.role = current
 	p.scanCalls(w)
 	if p.server.monitor.isCallRecent() {
 		p.config.Reports.Refresh()
 	}
-	switch role {
-	case Leader, StandIn:
+	switch current {
+	case roleLeader, roleStandIn:
 		w.others.scan()
 		p.dropped.Add(w.pending.fill(w.mailboxes))
-	case Relieved: // The stand-in counts what nobody has pushed.
+	case roleRelieved: // The stand-in counts what nobody has pushed.
 		w.others.scan()
 		w.pending.fill(w.mailboxes)
-	case Idle:
+	case roleIdle:
 		w.others.leaveFeed()
 		w.pending.fill(w.mailboxes)
 	}

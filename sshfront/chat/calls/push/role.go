@@ -2,19 +2,19 @@ package push
 
 import "moniker/sshfront/chat/calls/pushstate"
 
-// Role says whether a node sends pushes. See pushstate.Choose.
-type Role byte
+// role says whether a node sends pushes. See pushstate.Choose.
+type role byte
 
 // The roles of a node.
 const (
-	Undecided Role = iota // the node has no majority
-	Idle                  // another node pushes
-	Leader
-	StandIn  // the node pushes, because the leader cannot
-	Relieved // the node leads and keeps trying, while another node stands in
+	roleUndecided role = iota // the node has no majority
+	roleIdle                  // another node pushes
+	roleLeader
+	roleStandIn  // the node pushes, because the leader cannot
+	roleRelieved // the node leads and keeps trying, while another node stands in
 )
 
-func (r Role) sends() bool { return r == Leader || r == StandIn || r == Relieved }
+func (r role) sends() bool { return r == roleLeader || r == roleStandIn || r == roleRelieved }
 
 // Reports exchanges the nodes' reports about their pushes. No method blocks.
 type Reports interface {
@@ -32,22 +32,22 @@ func (noReports) Offer(func() pushstate.Report)         {}
 func (noReports) OfVoters() map[string]pushstate.Report { return nil }
 func (noReports) Refresh()                              {}
 
-// role works out from the reports whether this node sends pushes.
-func (c Config) role() Role {
+// currentRole works out from the reports whether this node sends pushes.
+func (c Config) currentRole() role {
 	leader, isServing := c.Leader()
 	chosen, _ := pushstate.Choose(leader, c.Reports.OfVoters())
 	isChosen := chosen == c.NodeName
 	switch {
 	case leader == "":
-		return Undecided
+		return roleUndecided
 	case !isChosen && leader != c.NodeName:
-		return Idle
+		return roleIdle
 	case !isServing:
-		return Undecided
+		return roleUndecided
 	case !isChosen:
-		return Relieved
+		return roleRelieved
 	case leader != c.NodeName:
-		return StandIn
+		return roleStandIn
 	}
-	return Leader
+	return roleLeader
 }

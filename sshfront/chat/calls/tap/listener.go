@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errSilent   = errors.New("the stream is silent. That ends within a minute after an outage. If it lasts, a proxy may be buffering the stream")
+	errSilent   = errors.New("the stream is silent. If that lasts for minutes while ntfy is up, a proxy may be buffering it")
 	errTestLost = errors.New("it has not come back. A proxy must not buffer the stream. The node tests again within an hour, or at a restart")
 )
 

@@ -47,7 +47,7 @@ func openThenSilentStream(context.Context) io.Reader {
 const (
 	subscribeStatus = "subscribing: the answer is HTTP "
 	postStatus      = "posting a test without a login: the answer is HTTP "
-	silence         = "subscribing: the stream is silent. That ends within a minute after an outage. If it lasts, a proxy may be buffering the stream"
+	silence         = "subscribing: the stream is silent. If that lasts for minutes while ntfy is up, a proxy may be buffering it"
 	lostTest        = "posting a test without a login: it has not come back. A proxy must not buffer the stream. " +
 		"The node tests again within an hour, or at a restart"
 )
