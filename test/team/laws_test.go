@@ -112,8 +112,9 @@ func (c *company) planFaults(command call) view {
 	return finished
 }
 
-// checkOnlyFileLogsIn checks that only members log in or are operators, each with their keys in the file. It reports
-// whether a member has kept another key, because the file names them without a usable key.
+// checkOnlyFileLogsIn checks that only members log in or are operators, each with their keys in the file. There are two
+// exceptions, and it reports whether one applies. A member keeps another key if the file names them without a usable key.
+// A newcomer in doubt keeps a key in the file that an interrupted sync has listed before it gave them their nickname.
 func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool) {
 	for _, k := range c.known {
 		who, logsIn := now.logins[k]
@@ -122,6 +123,10 @@ func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool)
 			return l.credential == k && (l.nick == name || !slices.Contains(slices.Collect(maps.Values(now.names)), l.nick))
 		}
 		if !logsIn || (name != "" && f.has(isListed)) {
+			continue
+		}
+		if name == "" && f.has(isListed) && before.logins[k] == who {
+			ambiguous = true
 			continue
 		}
 		isUsable := func(l line) bool {
