@@ -22,6 +22,7 @@ type company struct {
 	known                []credential               // from all files so far
 	owners               map[credential]id.Identity // the member as whom each key last logged in
 	out                  map[credential]bool        // the keys that a sync has taken from a member who kept another
+	halfJoined           map[credential]bool        // the first keys that an interrupted sync has listed, and given no nickname
 	advice               string                     // the output of all syncs
 	misfiled             bool                       // a key has begun an account under a wrong nickname, or a second account
 	reached              map[string]int
@@ -31,7 +32,7 @@ type company struct {
 func newCompany(t *rapid.T, reached map[string]int) *company {
 	c := &company{
 		node: startNode(t, pick[uint64](t, "level", fsm.Newest, fsm.Oldest)), reached: reached, accounts: map[string]id.Identity{},
-		owners: map[credential]id.Identity{}, out: map[credential]bool{}, operators: map[string]bool{},
+		owners: map[credential]id.Identity{}, out: map[credential]bool{}, halfJoined: map[credential]bool{}, operators: map[string]bool{},
 	}
 	names := []string{"ann", "bob", "cyd", "dee"}[:pick(t, "colleagues", 1, 2, 3, 3, 4, 4)]
 	for _, name := range names {

@@ -78,6 +78,7 @@ func (c *company) sync(a call, interrupt bool) (exit int, out string) {
 	}
 	c.checkConsent(a, strings.Contains(out, answered+"y"), before, after)
 	c.recordKeys(a.file, after, !interrupted)
+	c.recordHalfJoined(before, after, interrupted)
 	a.key = "" // the caller may have lost their rights
 	if interrupted {
 		c.require(exit != 0, "an interrupted sync exits with 0")
@@ -125,7 +126,7 @@ func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool)
 		if !logsIn || (name != "" && f.has(isListed)) {
 			continue
 		}
-		if name == "" && f.has(isListed) && before.logins[k] == who {
+		if c.halfJoined[k] && f.has(isListed) && before.logins[k] == who {
 			ambiguous = true
 			continue
 		}
@@ -200,6 +201,15 @@ func (c *company) recordKeys(f file, after view, finished bool) {
 			keepsAnother := f.has(func(l line) bool { return after.logins[l.credential] == who })
 			c.out[k] = c.out[k] || after.removed[k] || (keepsAnother && finished)
 		}
+	}
+}
+
+// recordHalfJoined records each newcomer's first key that an interrupted sync has listed, while it logs in without a nickname.
+func (c *company) recordHalfJoined(before, after view, interrupted bool) {
+	for _, k := range c.known {
+		who, logsIn := after.logins[k]
+		isNew := interrupted && before.logins[k] == "" && c.owners[k] == "" && who.First() == k.print
+		c.halfJoined[k] = logsIn && after.names[who] == "" && (isNew || c.halfJoined[k])
 	}
 }
 

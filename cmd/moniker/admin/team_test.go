@@ -435,6 +435,23 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 	}
 }
 
+func TestHalfJoinedNewcomerInDoubtKeepsKeyOnlyWhileFileListsIt(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "ann laptop")
+	f.unsentKind = fsm.KindJoinTeam
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone"), 1, "Repeat the command")
+	f.unsentKind = 0
+	f.run(0, "ban add "+string(keyFingerprint("tablet")))
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone", "ben tablet"), 1, "ben was not changed")
+	if _, joined := f.State.TeamNick(keyFingerprint("phone").Own()); joined || f.loginIdentity("phone") == "" {
+		t.Errorf("ben has joined (%t), and the list is %v", joined, f.State.ListedKeys())
+	}
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0)
+	if f.loginIdentity("phone") != "" {
+		t.Error("a key logs in that the file has dropped")
+	}
+}
+
 func TestFailedReplacementOfOnlyKeyKeepsOperatorRights(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann lost")
