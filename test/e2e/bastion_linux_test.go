@@ -135,7 +135,7 @@ func TestReconnectDoesNotPromptForBastionPassphrase(t *testing.T) {
 	b.awaitProxies(t, 0)
 }
 
-func TestBastionPromptTimeoutDoesNotLeakPassphraseIntoChat(t *testing.T) {
+func TestHalfTypedBastionPassphraseStaysOutOfChatWhenAnotherNodeAnswers(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	d.kill(t, "n2", syscall.SIGSTOP) // n2 needs no bastion, so on a busy machine it would answer before the prompt
 	alice := startChatUntilPassphrasePrompt(t, d, b.writeSSHConfig(t, d, "locked", "Host n1", "ProxyJump outer,bastion", "ConnectTimeout 5"), "n1,n2")

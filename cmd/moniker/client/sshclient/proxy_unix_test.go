@@ -220,6 +220,16 @@ func TestPasswordOfProxyThatHasLostIsDiscarded(t *testing.T) {
 	}
 }
 
+func TestPasswordOfProxyThatTimesOutIsDiscarded(t *testing.T) {
+	long.SkipIfShort(t, "it waits for the timeout")
+	t.Parallel()
+	u := &fakeTerminal{typedUntil: time.Now().Add(time.Hour)}
+	d := newTestDialer(t, u, t.TempDir(), "chat", "ProxyCommand sleep 100", "ConnectTimeout 1")
+	if _, err := d.Dial(t.Context(), "chat"); err == nil || len(u.asked) != 1 || !strings.Contains(u.asked[0], "Press Enter") {
+		t.Errorf("%v, after the questions %q", err, u.asked)
+	}
+}
+
 // With ControlPersist, a child of the proxy that has lost can carry the connection of the one that has won.
 func TestProxyThatHasLostKeepsItsChildrenIfAnotherHasWorked(t *testing.T) {
 	dir := t.TempDir()
