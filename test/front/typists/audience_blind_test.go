@@ -39,7 +39,12 @@ func (p *typist) writeBlind() {
 // repeatEnter presses Enter again without looking, as a habit or a key that is held down does. It follows submitText,
 // whose pause is also shorter than glanceMillis.
 func (p *typist) repeatEnter() {
-	p.typeText(strings.Repeat("\r", oneOf(p.d, 1, 1, 2, 8)))
+	for range oneOf(p.d, 1, 1, 2, 8) {
+		if p.isBetweenLogins() {
+			return
+		}
+		p.typeText("\r")
+	}
 }
 
 // enterText types a new text and presses Enter, without looking at the screen.
@@ -52,15 +57,20 @@ func (p *typist) enterText(how string, intended audience) *markedText {
 	return x
 }
 
-// pauseBlind pauses for less than maxMS milliseconds. The pause ends early if ssh has lost its node, so that the
-// next line begins before the next login. A new session could not know that its first input, typed at its own prompt,
-// is meant for another place.
+// pauseBlind pauses for less than maxMS milliseconds.
 func (p *typist) pauseBlind(maxMS int) {
 	const stepMS = 100
 	for range p.d.rand.IntN(maxMS / stepMS) {
-		if p.clientKind == plainSSH && p.d.currentConn(p.actor).conn == nil {
+		if p.isBetweenLogins() {
 			return
 		}
 		p.d.pause(stepMS, stepMS)
 	}
+}
+
+// isBetweenLogins reports whether plain ssh has lost its node. A blind typist then begins the next line at once, so
+// that it is typed ahead of the next login and must be held. A new session could not know that its first line, begun at
+// its own prompt, is meant for another place.
+func (p *typist) isBetweenLogins() bool {
+	return p.clientKind == plainSSH && p.d.currentConn(p.actor).conn == nil
 }
