@@ -89,8 +89,8 @@ func (c *company) sync(a call, interrupt bool) (exit int, out string) {
 		return exit, out
 	}
 	c.require(c.count("a restored server opens", opened != nil) == suspended, "logins stay suspended after an applied sync")
-	ambiguous := c.count("an ambiguous member keeps a key", c.checkOnlyFileLogsIn(a.file, before, after))
-	c.require(!ambiguous || exit == 1, "a key outside the file logs in, and the sync exits with %d", exit)
+	excepted := c.count("a key logs in by an exception", c.checkOnlyFileLogsIn(a.file, before, after))
+	c.require(!excepted || exit == 1, "a key logs in by an exception, and the sync exits with %d", exit)
 	c.checkStatusReportsKeysThatStayOut(a.file, exit, after)
 	if c.count("a sync is run twice", oneIn(c.T, "twice", 3)) {
 		c.run(a)
@@ -116,7 +116,7 @@ func (c *company) planFaults(command call) view {
 // checkOnlyFileLogsIn checks that only members log in or are operators, each with their keys in the file. There are two
 // exceptions, and it reports whether one applies. A member keeps another key if the file names them without a usable key.
 // A newcomer in doubt keeps a key in the file that an interrupted sync has listed before it gave them their nickname.
-func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool) {
+func (c *company) checkOnlyFileLogsIn(f file, before, now view) (excepted bool) {
 	for _, k := range c.known {
 		who, logsIn := now.logins[k]
 		name := now.names[who]
@@ -127,7 +127,7 @@ func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool)
 			continue
 		}
 		if c.halfJoined[k] && f.has(isListed) && before.logins[k] == who {
-			ambiguous = true
+			excepted = true
 			continue
 		}
 		isUsable := func(l line) bool {
@@ -137,12 +137,12 @@ func (c *company) checkOnlyFileLogsIn(f file, before, now view) (ambiguous bool)
 		}
 		isNamed := f.has(func(l line) bool { return l.nick == name })
 		c.require(isNamed && !f.has(isUsable) && before.logins[k] == who, "%v logs in, and is not in the file", line{name, k})
-		ambiguous = true
+		excepted = true
 	}
 	for who := range now.operators {
 		c.require(now.names[who] != "", "%s is an operator, and no member", who)
 	}
-	return ambiguous
+	return excepted
 }
 
 // checkStatusReportsKeysThatStayOut checks that a sync exits with 0 only if every key of its file logs in.
