@@ -41,9 +41,10 @@ func (p *typist) writeBlind() {
 func (p *typist) repeatEnter() {
 	for range oneOf(p.d, 1, 1, 2, 8) {
 		if p.isBetweenLogins() {
-			return
+			p.press("\r")
+		} else {
+			p.typeText("\r")
 		}
-		p.typeText("\r")
 	}
 }
 
@@ -57,7 +58,7 @@ func (p *typist) enterText(how string, intended audience) *markedText {
 	return x
 }
 
-// pauseBlind pauses for less than maxMS milliseconds.
+// pauseBlind pauses for less than maxMS milliseconds. The pause ends early between logins.
 func (p *typist) pauseBlind(maxMS int) {
 	const stepMS = 100
 	for range p.d.rand.IntN(maxMS / stepMS) {
@@ -68,9 +69,9 @@ func (p *typist) pauseBlind(maxMS int) {
 	}
 }
 
-// isBetweenLogins reports whether plain ssh has lost its node. A blind typist then begins the next line at once, so
-// that it is typed ahead of the next login and must be held. A new session could not know that its first line, begun at
-// its own prompt, is meant for another place.
+// isBetweenLogins reports whether plain ssh has lost its node and has not connected again. A blind typist does not pause
+// then, so that the next line is typed ahead of the login and must be held. A new session cannot know that a line begun
+// at its own prompt is meant for another place.
 func (p *typist) isBetweenLogins() bool {
 	return p.clientKind == plainSSH && p.d.currentConn(p.actor).conn == nil
 }
