@@ -62,7 +62,8 @@
 //
 // A ticket has only IDs and a MAC, so it names no user and no room. It lists only calls that its push shows and that its
 // user may answer, so a member outside a private room learns nothing (tickets_test.go). A node adds the button exactly
-// while its test has come back and ntfy has not refused the topic since. It tests the topic at most once an hour.
+// while its test has come back and ntfy does not refuse the topic. The refusal of a subscription lasts until another one
+// opens. A node tests the topic at most once an hour.
 //
 // No node pushes a call once it has applied a tap for that call, or for a later call of its mailbox and place that it
 // would otherwise push. Law 1 excuses only those calls. A newer call must ring, also after a failover, even if the message

@@ -83,7 +83,7 @@ func (o *oracle) checkButton(r request) {
 			o.violate(wrongButton, "%+v in %v", b, r)
 			return
 		}
-		if !verdicts.near(r.at, blur, func(v verdict) bool { return v == testReturned }) {
+		if !verdicts.near(r.at, blur, func(v verdict) bool { return v == topicWorks }) {
 			o.violate(wrongButton, "the topic is not known to work: %v", r)
 		}
 		for _, call := range t.calls {
@@ -95,7 +95,7 @@ func (o *oracle) checkButton(r request) {
 			listed[m.place] = m
 		}
 	}
-	if len(shown) == 0 || verdicts.near(r.at, blur, func(v verdict) bool { return v != testReturned }) {
+	if len(shown) == 0 || verdicts.near(r.at, blur, func(v verdict) bool { return v != topicWorks }) {
 		return
 	}
 	if slices.ContainsFunc(shown, func(m *mention) bool { return !m.mustAnswer(r.topic, r.at, r.at) }) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -32,12 +33,12 @@ type topic struct {
 	verdicts map[int]timeline[verdict] // by process
 }
 
-// verdict is the result of a process's last test of the topic, or its last refusal. It is empty at first.
+// verdict is what a process must know about the topic. It is empty at first.
 type verdict string
 
 const (
-	testReturned verdict = "its test has come back"
-	topicRefused verdict = "ntfy has refused a request"
+	topicWorks   verdict = "its test has come back"
+	topicRefused verdict = "ntfy has refused a request, and has opened no subscription since"
 )
 
 // stream is one subscription. The topic's lock guards its fields.
@@ -87,6 +88,7 @@ func (t *topic) subscribe(ctx context.Context, node string, process int, since t
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	t.streams = append(t.streams, s)
 	s.sendLocked(event{ID: "open00000000", Time: now.Unix(), Event: "open"})
+	t.endRefusalLocked(process)
 	for i, p := range t.posts {
 		if now.Sub(p.at) < since {
 			s.sendPostLocked(i)
@@ -99,6 +101,13 @@ func (t *topic) refuse(process int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.setVerdictLocked(process, topicRefused)
+}
+
+// endRefusalLocked makes an earlier test count again. The stand-in never refuses a test that has no login.
+func (t *topic) endRefusalLocked(process int) {
+	if slices.ContainsFunc(t.verdicts[process], func(c change[verdict]) bool { return c.value == topicWorks }) {
+		t.setVerdictLocked(process, topicWorks)
+	}
 }
 
 func (t *topic) setVerdictLocked(process int, v verdict) {
@@ -138,7 +147,7 @@ func (s *stream) sendPostLocked(i int) {
 	p := s.topic.posts[i]
 	s.sendLocked(event{ID: fmt.Sprintf("post%08d", i), Time: p.at.Unix(), Event: "message", Message: p.body})
 	if p.process == s.process && s.ended.IsZero() {
-		s.topic.setVerdictLocked(s.process, testReturned)
+		s.topic.setVerdictLocked(s.process, topicWorks)
 	}
 }
 

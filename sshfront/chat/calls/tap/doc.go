@@ -9,7 +9,7 @@
 //     subscriptions may repeat it.
 //
 // A button that does nothing is worse than none, because an iPhone shows no failure. A node therefore offers it only
-// after a test post without a login has come back, and until ntfy refuses the topic. It reports every failure to the
+// after a test post without a login has come back, and not while ntfy refuses the topic. It reports every failure to the
 // operators.
 //
 // Any client that knows the topic's name can post to it. A node reads the stream at a bounded rate into a bounded queue,
