@@ -70,8 +70,8 @@ func (m *mention) mustAnswer(topic string, from, to time.Time) bool {
 	return !m.rights.within(latest(from.Add(-blur), m.rights[0].at), to.Add(blur), func(r right) bool { return r.topic != topic })
 }
 
-// checkButton requires that a ticket lists only calls that its push shows and its user may answer. Once the sender's test
-// has come back, it must have the newest call of each place.
+// checkButton requires that a ticket lists only calls that its push shows and its user may answer. While the topic works
+// for the sender, a call must have a button, with the newest call of each place.
 func (o *oracle) checkButton(r request) {
 	shown := filter(o.mentions, func(m *mention) bool { return m.isCall && r.shows(m) })
 	listed := map[string]*mention{} // by place
@@ -103,6 +103,10 @@ func (o *oracle) checkButton(r request) {
 		return
 	}
 	o.tally[buttons]++
+	if len(r.buttons) == 0 {
+		o.violate(wrongButton, "no button: %v", r)
+		return
+	}
 	for _, m := range shown {
 		isCertain := o.isDue(m, r) && m.isOwedUntil(r.at) && !o.mayHaveMissed(r.from.node, m, r.at) && !o.maySkip(m, r.at)
 		if isCertain && (listed[m.place] == nil || m.id.After(listed[m.place].id)) {

@@ -37,7 +37,7 @@ type topic struct {
 type verdict string
 
 const (
-	topicWorks   verdict = "its test has come back"
+	topicWorks   verdict = "its test has come back, and no refusal lasts"
 	topicRefused verdict = "ntfy has refused a request, and has opened no subscription since"
 )
 
