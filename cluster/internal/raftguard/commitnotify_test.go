@@ -26,7 +26,7 @@ func TestCommitNotificationCoversOnlyAcknowledgedEntries(t *testing.T) {
 			Term: 3, PrevLogEntry: 4, PrevLogTerm: 1, LeaderCommitIndex: 4, Entries: []*raft.Log{{Index: 5, Term: 1}},
 		})
 		done(true)
-		time.Sleep(time.Second) // virtual time
+		synctest.Wait() // no time passes, because the notification waits for no timer
 		if len(sent) != 1 {
 			t.Fatalf("%d messages were sent, want 1", len(sent))
 		}
@@ -59,7 +59,7 @@ func TestCommitNotificationExcludesRejectedEntries(t *testing.T) {
 			if err := f.leader.AppendEntries("n2", "n2:7201", args, new(raft.AppendEntriesResponse)); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Second) // virtual time
+			synctest.Wait() // no time passes, because the notification waits for no timer
 		}
 		if got := notified.Load(); got != 5 {
 			t.Errorf("the follower has stored entry 5 and refused entry 6, and is told to commit %d", got)

@@ -48,7 +48,7 @@ func TestAppendIsLimitedInBytes(t *testing.T) {
 	for _, c := range []struct{ size, want int }{{100, 64}, {base.MaxBundleBytes, base.MaxInFlight}, {2 * maxAppendBytes, 1}} {
 		trans := &Transport{
 			mayLead: func() error { return nil }, term: func() uint64 { return 2 }, // the term is over, so nothing is sent
-			notifier: newCommitNotifier(nil, nil), addressChanges: newAddressChangeGuard(), disk: stallFor(t.Context(), 0),
+			notifier: newCommitNotifier(func() uint64 { return 0 }, nil), addressChanges: newAddressChangeGuard(), disk: stallFor(t.Context(), 0),
 			backoff: newAppendBackoff(t.Context(), func(raft.ServerID, uint64) bool { return false }),
 		}
 		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 10, LeaderCommitIndex: 1000, Entries: slices.Repeat([]*raft.Log{{Data: make([]byte, c.size)}}, 64)}
