@@ -2,7 +2,6 @@ package sshfront
 
 import (
 	"context"
-	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,7 +40,7 @@ type channel struct {
 	state      []byte // encoded state of a terminal that is resumed from another node
 	stateErr   error  // why the resume state was refused
 	started    bool
-	pendingRun func() int    // the session or command that was accepted but not launched yet
+	launch     func()        // starts the session or command that was accepted; nil once it has been called
 	resized    throttle      // notifies the session of a new terminal size
 	done       chan struct{} // closed when the server has closed the channel
 	startTimer *time.Timer   // drops the connection if the client starts no session or command in time
@@ -215,12 +214,18 @@ func (h *channel) startSession(resumeState *resume.State) bool {
 	}
 	c := h.conn
 	s := session.New(c.srv.Host, h.client, channelConn{c, h.ssh, make(chan struct{}, 1)}, session.Channel{
-		Terminal: &h.term, Resume: resumeState, Input: h.in, Output: h.ssh, Errors: h.stderr(),
+		Terminal: &h.term, Resume: resumeState, Input: h.in, Output: h.stdout(), Errors: h.stderr(),
 		Context: h.ctx, ServerContext: h.serverCtx, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})
 	h.resized.f = s.Resized
 	h.isSession.Store(true)
-	return h.scheduleRun(func() int { return c.runSession(s) })
+	return h.scheduleLaunch(func() {
+		c.addSession(s)
+		s.Start(func(status int) {
+			c.removeSession(s)
+			h.exit(status)
+		})
+	})
 }
 
 // startCommand starts a command. It reports false if the channel has already started something.
@@ -234,32 +239,38 @@ func (h *channel) startCommand(line string) bool {
 	return true
 }
 
-// scheduleRun stores f for launchPending to run. It returns false if the channel has already started a session or a
-// command.
+// scheduleRun schedules a goroutine that runs a command or a bot, and then exits with the status that f returns. It
+// returns false if the channel has already started something.
 func (h *channel) scheduleRun(f func() int) bool {
+	return h.scheduleLaunch(func() { h.wg.Go(func() { h.exit(f()) }) })
+}
+
+// scheduleLaunch stores a function for launchPending to call. The function must not block, and must lead to a call of
+// exit. scheduleLaunch returns false if the channel has already started something.
+func (h *channel) scheduleLaunch(launch func()) bool {
 	if h.started {
 		return false
 	}
 	h.startTimer.Stop()
-	h.started, h.pendingRun = true, f
+	h.started, h.launch = true, launch
 	return true
 }
 
-// launchPending runs the scheduled session or command, if any, in a goroutine and then sends its exit status. It must
-// be called after the reply to the client's request has been sent.
+// launchPending starts the scheduled session or command, if any. It must be called after the reply to the client's
+// request has been sent.
 func (h *channel) launchPending() {
-	f := h.pendingRun
-	if f == nil {
-		return
+	if launch := h.launch; launch != nil {
+		h.launch = nil
+		launch()
 	}
-	h.pendingRun = nil
-	h.wg.Go(func() {
-		defer close(h.done)
-		defer h.hangUp()
-		status := f()
-		h.conn.hostKeys.waitUntilLearned(h.serverCtx)
-		h.finish(status)
-	})
+}
+
+// exit ends the channel after its session or command has ended with the given status.
+func (h *channel) exit(status int) {
+	defer close(h.done)
+	defer h.hangUp()
+	h.conn.hostKeys.waitUntilLearned(h.serverCtx)
+	h.finish(status)
 }
 
 // finish sends the exit status and closes the channel. Closing can get stuck just like a write, so a watchdog drops
@@ -306,12 +317,4 @@ func (c *throttle) endCooldown() {
 		c.f()
 		time.AfterFunc(resizeInterval, c.endCooldown)
 	}
-}
-
-// stderr returns the writer for error messages. With a PTY this is stdout, because a terminal has only one stream.
-func (h *channel) stderr() io.Writer {
-	if h.term.PTY {
-		return h.ssh
-	}
-	return h.ssh.Stderr()
 }

@@ -293,17 +293,16 @@ func (c *conn) drain() {
 	}
 }
 
-// runSession runs a session, and returns its exit status.
-func (c *conn) runSession(s *session.Session) int {
+func (c *conn) addSession(s *session.Session) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.running = append(slices.Clip(c.running), s)
-	c.mu.Unlock()
-	defer func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.running = slices.DeleteFunc(slices.Clone(c.running), func(other *session.Session) bool { return other == s })
-	}()
-	return s.Run()
+}
+
+func (c *conn) removeSession(s *session.Session) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running = slices.DeleteFunc(slices.Clone(c.running), func(other *session.Session) bool { return other == s })
 }
 
 // sessions returns the running sessions. The caller must not modify the slice.

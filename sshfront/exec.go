@@ -19,7 +19,7 @@ func (h *channel) exec(line string, in *pipe) int {
 	out.ignoresErrors = outlivesClient
 	ch := exec.Channel{
 		Host: h.conn.srv.Host.Host, Client: h.client, In: activityReader{h.conn, in},
-		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
+		Out: out.stream(h.stdout()), Err: out.stream(h.stderr()),
 		Env: h.term.Env, Server: h.serverCtx, Suspension: h.conn.watchSuspension, Cancel: cancel, Go: h.wg.Go,
 	}
 	var ask func(context.Context, string) (string, error)

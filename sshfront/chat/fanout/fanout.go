@@ -159,12 +159,14 @@ func (f *Fanout) setGroups(sub *Subscriber, to []subscriberGroup) {
 type subscriberSet struct {
 	all    []*Subscriber
 	index  map[*Subscriber]int // position of each subscriber in the slice
+	wakes  []func()            // what the scheduler calls to wake the group; nil after the subscribers have changed
 	waking atomic.Bool         // the scheduler is still waking these subscribers
 }
 
 func (s *subscriberSet) add(sub *Subscriber) {
 	s.index[sub] = len(s.all)
 	s.all = append(s.all, sub)
+	s.wakes = nil
 }
 
 func (s *subscriberSet) remove(sub *Subscriber) {
@@ -173,6 +175,23 @@ func (s *subscriberSet) remove(sub *Subscriber) {
 	s.index[s.all[i]] = i
 	s.all = slices.Delete(s.all, last, last+1)
 	delete(s.index, sub)
+	s.wakes = nil
+}
+
+// wakeFuncs returns the subscribers' wake functions, followed by one that ends the wake-up and raises done. The list
+// is kept for the next message, so the caller must not modify it.
+func (s *subscriberSet) wakeFuncs(done wakeup.Signal) []func() {
+	if s.wakes == nil {
+		s.wakes = make([]func(), 0, len(s.all)+1)
+		for _, sub := range s.all {
+			s.wakes = append(s.wakes, sub.wake)
+		}
+		s.wakes = append(s.wakes, func() {
+			s.waking.Store(false)
+			done.Raise()
+		})
+	}
+	return s.wakes
 }
 
 // pendingEvents maps each group to the events that its subscribers have not been notified of yet.
@@ -242,14 +261,9 @@ func (f *Fanout) wakeGroups(groups pendingEvents, dispatched uint64, done wakeup
 
 func (f *Fanout) wakeGroupLocked(g subscriberGroup, events cursorRange, done wakeup.Signal) {
 	m := f.groups[g]
-	wakes := make([]func(), 0, len(m.all)+1)
 	for _, sub := range m.all {
 		sub.markUnread(events)
-		wakes = append(wakes, sub.wake)
 	}
 	m.waking.Store(true)
-	f.scheduler.Wake(scheduler.Events, g.name, append(wakes, func() {
-		m.waking.Store(false)
-		done.Raise()
-	})...)
+	f.scheduler.Wake(scheduler.Events, g.name, m.wakeFuncs(done)...)
 }

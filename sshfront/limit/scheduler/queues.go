@@ -1,5 +1,7 @@
 package scheduler
 
+import "slices"
+
 // queueSet holds the pending work of one class in named FIFO queues, which are served round-robin.
 type queueSet struct {
 	byName map[string]*queue
@@ -23,7 +25,7 @@ func (qs *queueSet) add(name string, wakes []func()) {
 		q.wakes = append(q.wakes, wakes...)
 		return
 	}
-	q := &queue{name: name, wakes: wakes}
+	q := &queue{name: name, wakes: slices.Clip(wakes)} // the slice is the caller's, so an append must copy it
 	qs.byName[name] = q
 	qs.order = append(qs.order, q)
 }

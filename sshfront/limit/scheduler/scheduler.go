@@ -42,7 +42,7 @@ type Scheduler struct {
 func New() *Scheduler { return &Scheduler{scans: rate.NewLimiter(scanRate, scanBurst)} }
 
 // Wake appends functions to the named queue and returns immediately. The scheduler calls them in order. Each function
-// should make a goroutine runnable, and must not block. The scheduler takes ownership of the slice.
+// should make a goroutine runnable, and must not block. The scheduler keeps the slice and does not modify it.
 func (s *Scheduler) Wake(c Class, queue string, wakes ...func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +74,6 @@ func (s *Scheduler) run() {
 			for _, wake := range share {
 				wake()
 			}
-			clear(share) // let ended sessions be garbage collected
 		}
 		if more {
 			network.await()

@@ -10,7 +10,7 @@ import (
 const writeSize = 32 << 10 // maximum bytes per write; the stall timeout applies to each write
 
 // Outbox buffers the output for an SSH channel. The session calls IsPendingOverLimit before it adds output,
-// which bounds the buffer. An Outbox has no goroutine of its own. The goroutine whose call to TryBecomeWriter succeeds does the
+// which bounds the buffer. An Outbox has no goroutine of its own. The goroutine that calls WritePending does the
 // writing.
 type Outbox struct {
 	shared   *Shared
@@ -105,9 +105,9 @@ func (o *Outbox) TakeWrittenReadMarks() Marks {
 	return m
 }
 
-// TryBecomeWriter makes the caller the writer if output is pending and there is no other writer. If it returns true,
-// the caller must call Run.
-func (o *Outbox) TryBecomeWriter() bool {
+// tryBecomeWriter makes the caller the writer if output is pending and there is no other writer. If it returns true,
+// the caller must call writeBatches.
+func (o *Outbox) tryBecomeWriter() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.busy || len(o.waiting[0])+len(o.waiting[1]) == 0 {
@@ -117,10 +117,17 @@ func (o *Outbox) TryBecomeWriter() bool {
 	return true
 }
 
+// WritePending writes until no output is pending, unless there is already a writer. It is safe for concurrent use.
+func (o *Outbox) WritePending() {
+	if o.tryBecomeWriter() {
+		o.writeBatches()
+	}
+}
+
 // StartWriter starts a goroutine that writes the pending output, unless there is already a writer.
 func (o *Outbox) StartWriter() {
-	if o.TryBecomeWriter() {
-		go o.Run()
+	if o.tryBecomeWriter() {
+		go o.writeBatches()
 	}
 }
 
@@ -161,8 +168,8 @@ func (o *Outbox) close() {
 	o.stall.timer.Stop()
 }
 
-// Run writes batches until no output is pending.
-func (o *Outbox) Run() {
+// writeBatches writes batches until no output is pending.
+func (o *Outbox) writeBatches() {
 	for b := &o.batch; o.nextBatch(b); {
 		if !o.write(o.out, b.bufs[0]) || !o.write(o.err, b.bufs[1]) {
 			o.markBroken(b)

@@ -8,17 +8,17 @@
 //     could not be sent comes back to its author.
 //   - A user is shown only what they may read at that moment, and a message is sent only to the
 //     place that it was typed for.
-//   - No session waits for another one. Each has its own goroutines, its own cursor in the feed
-//     of events and a bounded buffer.
+//   - No session waits for another one. Each has its own cursor in the feed of events and a bounded
+//     buffer. A worker that blocks is replaced at once.
 //   - Every nickname claim (host.Seat.Claim) is followed by host.Seat.Leave when the session ends, for whatever reason.
 //
 // # Components
 //
-// One goroutine runs the session loop. In each iteration it wakes up, lets the components make progress, and redraws
-// the screen. A component uses the shared base and the components below it in this list. It reaches the Session
-// only through callbacks.
+// Each wake-up runs an iteration of the session loop, which lets the components make progress and redraws the screen.
+// A session runs one iteration at a time, on any of the node's workers. A component uses the shared base and the
+// components below it in this list. It reaches the Session only through callbacks.
 //
-//	session.go     runs the loop; standby.go runs it while a write is blocked
+//	session.go     runs the loop; workers.go has the goroutines that all loops share
 //	shutdown.go    detaches, releases the nickname on /release, and sets the exit status
 //	status.go      updates the prompt and the status row
 //	resume.go      saves and restores the state with which "moniker chat" fails over

@@ -9,10 +9,11 @@ import (
 type Host struct {
 	*host.Host
 	screens *screen.Shared
+	workers workerPool // runs the iterations of all session loops
 }
 
 // NewHost returns a new Host. c must be valid.
 func NewHost(c host.Config) *Host {
 	h := host.New(c)
-	return &Host{h, screen.NewShared(h.Now, h.Limits.Stall, h.Limits.Gather)}
+	return &Host{Host: h, screens: screen.NewShared(h.Now, h.Limits.Stall, h.Limits.Gather)}
 }

@@ -3,8 +3,6 @@ package session
 import (
 	"sync"
 	"sync/atomic"
-
-	"moniker/sshfront/wakeup"
 )
 
 // wakeReasons is a bit set of the reasons for waking a session. A wake-up with no bit set means that there may be
@@ -20,24 +18,37 @@ const (
 	wakeDisconnect                         // the connection or the channel is gone
 )
 
-// inbox delivers wake-ups and callbacks from other goroutines to the session loop. None of its methods blocks.
+// inbox delivers wake-ups and callbacks from other goroutines to the session loop. It runs one iteration at a time, and
+// an iteration begins after every wake-up. None of its methods blocks.
 type inbox struct {
-	wake     wakeup.Signal // raised while the session has work to do
-	reasons  atomic.Uint32 // reasons accumulated since the last call to takeReasons
-	onNotify func()        // called after each call to the notify method
+	workers *workerPool
+	iterate func()        // runs one iteration, which calls acknowledge unless the session has ended
+	wakeUps atomic.Int64  // wake-ups that are not acknowledged; positive while an iteration is queued or running
+	reasons atomic.Uint32 // reasons accumulated since the last call to takeReasons
 
 	mu    sync.Mutex
 	calls []func()
 }
 
-// wakeUp wakes the session for work that can wait until the current write has finished.
-func (b *inbox) wakeUp() { b.wake.Raise() }
+// wakeUp makes the session run another iteration.
+func (b *inbox) wakeUp() {
+	if b.wakeUps.Add(1) == 1 {
+		b.workers.submit(b.iterate)
+	}
+}
 
-// notify wakes the session for the given reasons, even if it is blocked in a write.
+// acknowledge ends an iteration that began after the given number of wake-ups. The next iteration may start at once,
+// so the caller must no longer use the session's state.
+func (b *inbox) acknowledge(wakeUps int64) {
+	if b.wakeUps.Add(-wakeUps) > 0 {
+		b.workers.submit(b.iterate)
+	}
+}
+
+// notify wakes the session for the given reasons.
 func (b *inbox) notify(n wakeReasons) {
 	b.reasons.Or(uint32(n))
 	b.wakeUp()
-	b.onNotify()
 }
 
 // post schedules f to run on the session loop.

@@ -104,9 +104,16 @@ func startSessionOnConn(conn Conn, host *Host, user string, key id.Fingerprint, 
 	go func() {
 		defer close(c.done)
 		defer stop()
-		c.status = c.session.Run()
+		c.status = runToEnd(c.session)
 	}()
 	return c
+}
+
+// runToEnd starts a session, waits for its end, and returns its exit status.
+func runToEnd(s *Session) int {
+	exit := make(chan int)
+	s.Start(func(status int) { exit <- status })
+	return <-exit
 }
 
 // typeInput sends input to the session. An empty string signals EOF.

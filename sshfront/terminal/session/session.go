@@ -19,7 +19,6 @@ import (
 	"moniker/sshfront/terminal/screen"
 	"moniker/sshfront/terminal/timeline"
 	"moniker/sshfront/text/plain"
-	"moniker/sshfront/wakeup"
 )
 
 const (
@@ -27,8 +26,8 @@ const (
 	maxOutbox = 64 << 10 // input is paused while more output bytes than this are pending
 )
 
-// Session serves one user at a terminal, or one program. Its state is owned by the goroutine that calls Run or,
-// during a blocked write, by a standby goroutine. Other goroutines communicate with it through the inbox.
+// Session serves one user at a terminal, or one program. Its state is owned by the worker that runs the current
+// iteration of its loop. Other goroutines communicate with it through the inbox.
 type Session struct {
 	base       base
 	drafts     draftManager
@@ -41,15 +40,16 @@ type Session struct {
 	runner     lineRunner
 	keyboard   keyboard
 	status     statusArea
-	standby    standbyLoop
 
 	ch           Channel
 	in           chan []byte   // input from the client; closed at EOF
 	inputPending bool          // the input channel may have data
 	receiptDue   time.Time     // when the pending input stops waiting for a receipt; zero if it has not waited
-	quit         chan struct{} // closed when Run returns
+	quit         chan struct{} // closed when the session ends
 	alarm        deadlineTimer
-	exit         int // the exit status, set when the session ends
+
+	exit          func(status int) // see Start
+	unwatchServer func() bool      // removes the session's callback from Channel.ServerContext
 
 	hostKeysChecked bool // the host key notice has been handled since the last CheckHostKeys
 }
@@ -68,7 +68,7 @@ type Channel struct {
 	HostKeys func() slash.HostKeys // returns the connection's host keys; may be nil
 }
 
-// New returns a session for a client on a channel. Call Run to start it.
+// New returns a session for a client on a channel. Call Start to start it.
 func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	saved := ch.Resume
 	ch.Resume = nil // The resume state may be large, so the session retains only what it needs.
@@ -83,14 +83,14 @@ func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	}
 	b.ctx = ch.Context
 	b.hostKeys = ch.HostKeys
-	b.inbox.wake, b.inbox.onNotify = wakeup.NewSignal(), s.standby.startIfNoLoopIsRunning
-	s.standby = standbyLoop{inbox: &b.inbox, wait: s.waitForWork, step: s.step, done: make(chan bool)}
+	b.inbox.workers = &h.workers
+	b.inbox.iterate = s.iterate
+	b.inbox.wakeUps.Store(1) // No wake-up may start an iteration before Start has queued the first.
 
 	client.Identify()
 	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(client.Identity()) })
 	b.screen = screen.New(h.screens, b.kind, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.wakeUp, Stuck: conn.Stuck}, prefs)
 	client.SetLang(b.screen.Prefs.Lang)
-	s.standby.out = b.screen.Out
 	b.user = client.NewAttachment(b.kind, func() { b.inbox.notify(wakeSeatChange) }, b.inbox.wakeUp)
 	b.timeline = timeline.New(h.Host, b.user, b.screen)
 	b.view = view{screen: b.screen, timeline: b.timeline}
@@ -152,24 +152,31 @@ func (s *Session) Written() (seen func()) {
 	return func() { reportReadPositions(seat, marks) }
 }
 
-// Run runs the session until it ends, and returns the exit status.
-func (s *Session) Run() int {
+// Start starts the session on the host's workers, and returns at once. The session calls exit with its exit status when
+// it has ended. The exit function may block.
+func (s *Session) Start(exit func(status int)) {
 	b := &s.base
+	s.exit = exit
 	s.ch.Go(s.readInput)
-	s.startLogin()
-	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(wakeServerStop) })()
-	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(wakeDisconnect) })()
+	s.unwatchServer = context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(wakeServerStop) })
+	context.AfterFunc(s.ch.Context, func() { b.inbox.notify(wakeDisconnect) })
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(wakeTimer) })
-	for s.step() {
-		if !s.standby.writeOutput(s.inputPending) {
-			break
-		}
-		s.waitForWork()
-	}
+	b.inbox.workers.submit(func() {
+		s.startLogin()
+		s.finishIteration(1)
+	})
+}
+
+// end shuts the session down, and reports its exit status.
+func (s *Session) end() {
+	b := &s.base
+	s.alarm.timer.Stop()
+	s.unwatchServer()
+	status := shutdown{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
 	s.ch.HangUp() // Cancel the wait for a pending nickname claim.
 	close(s.quit)
 	b.tasks.Wait()
-	return s.exit
+	s.exit(status)
 }
 
 // startLogin claims the nickname that the terminal had on another node, or else the one in the SSH user name. If the
@@ -188,21 +195,35 @@ func (s *Session) startLogin() {
 	}
 }
 
-// step runs one iteration of the session loop and reports whether the session continues. If it returns false, it has
-// already shut the session down.
-func (s *Session) step() bool {
+// iterate runs one iteration of the session loop. Input and other work cannot starve each other.
+func (s *Session) iterate() {
+	wakeUps := s.base.inbox.wakeUps.Load()
+	s.handleWakeup()
+	if s.canReadInput() {
+		s.handleNextInput()
+	}
+	s.finishIteration(wakeUps)
+}
+
+// finishIteration redraws the screen, and then ends the session or acknowledges the given number of wake-ups. It writes
+// the output last, so that a blocked write does not keep the next iteration from handling input, a ban or a shutdown.
+func (s *Session) finishIteration(wakeUps int64) {
 	b := &s.base
 	s.suspension.syncPhase()
 	if b.lifecycle.lastActivePhase() != suspended {
 		s.updateAndRedraw()
 	}
 	if b.lifecycle.isClosing() && (b.lifecycle.lingerUntil.IsZero() || b.queue.Idle()) {
-		s.alarm.timer.Stop()
-		s.exit = shutdown{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
-		return false
+		s.end()
+		return
 	}
 	s.armTimer()
-	return true
+	if s.canReadInput() {
+		b.inbox.wakeUp() // Input that has already arrived causes no further wake-up.
+	}
+	out := b.screen.Out
+	b.inbox.acknowledge(wakeUps)
+	out.WritePending()
 }
 
 // updateAndRedraw runs queued lines, shows new events and redraws the screen.
@@ -248,22 +269,8 @@ func (s *Session) updateAndRedraw() {
 	b.requestReceipt()
 }
 
-// waitForWork waits for the next wake-up and processes its causes. All wake-up sources signal a single channel. A
-// select on several channels would cost several times as much, which matters because one message can wake a thousand
-// sessions. Input and other work cannot starve each other.
-func (s *Session) waitForWork() {
-	if wake := s.base.inbox.wake; s.canReadInput() {
-		select {
-		case <-wake:
-		default:
-		}
-	} else {
-		<-wake
-	}
-	s.handleWakeup()
-	if !s.canReadInput() {
-		return
-	}
+// handleNextInput processes one chunk of the pending input.
+func (s *Session) handleNextInput() {
 	if rest := s.keyboard.rest; rest != nil {
 		s.keyboard.handleInput(rest)
 		return

@@ -1,7 +1,9 @@
 package session
 
 import (
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,8 +16,8 @@ func withBlockedWrite(t *testing.T, f func(t *testing.T, r *testEnv, alice *test
 		hold := make(chan struct{})
 		alice.hold.Store(&hold)
 		r.postAsBob("first")
-		if alice.outputContains("first") || !alice.session.standby.vacant.Load() {
-			t.Error("the session is not in a write of its own")
+		if alice.outputContains("first") || alice.session.base.screen.Out.WaitDrained(time.Millisecond) {
+			t.Error("the session is not blocked in a write")
 		}
 		f(t, r, alice, func() { close(hold) })
 	})
@@ -53,6 +55,32 @@ func TestShutdownDetachesSessionWhileWriteIsBlocked(t *testing.T) {
 		unblock()
 		if !alice.outputContains("n2 is stopping") || !alice.hasEnded() || alice.status != exitBroken {
 			t.Errorf("exit status %d after:\n%s", alice.status, alice.out.String())
+		}
+	})
+}
+
+// No virtual time passes, so no timer can be what frees the reader. The Go scheduler has one core to give.
+func TestHundredsOfBlockedWritesDoNotDelayReader(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		crowd := newTerminalCrowd(t)
+		defer crowd.close()
+		unblock := make(chan struct{})
+		defer close(unblock)
+		var blocked, read atomic.Int64
+		for range 500 {
+			crowd.add(func() {
+				blocked.Add(1)
+				<-unblock
+			})
+		}
+		crowd.add(func() { read.Add(1) })
+		for line := range int64(3) {
+			crowd.post(1)
+			synctest.Wait()
+			if blocked.Load() != 500 || read.Load() != line+1 {
+				t.Fatalf("with %d blocked writes, the reader has %d of %d messages", blocked.Load(), read.Load(), line+1)
+			}
 		}
 	})
 }
