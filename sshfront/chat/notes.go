@@ -91,10 +91,10 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 				}
 			}
 		}
-		if n := st.Rooms().Size(a.Place); n > lookup.MembersPerLock || n*len(m.Text) > maxSearchCost {
+		if n := st.Rooms().Size(a.Place); n == 0 || n > lookup.MembersPerLock || n*len(m.Text) > maxSearchCost {
 			return
 		}
-		for _, who := range st.Rooms().Crowd(a.Place) {
+		st.Rooms().HasMember(a.Place, func(who id.Identity) bool { // visits every member, without a copy of the list for each message
 			keys := st.Lease().Owned(who)
 			for _, key := range keys {
 				if inText(key) {
@@ -102,12 +102,13 @@ func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 				}
 			}
 			if len(keys) > 0 {
-				continue
+				return false
 			}
 			if p, _ := st.Users().Get(who); inText(p.Nick) {
 				all = append(all, mentionCandidate{User: User{who, p.Nick}})
 			}
-		}
+			return false
+		})
 	})
 	return all
 }

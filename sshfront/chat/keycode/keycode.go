@@ -144,7 +144,9 @@ func In(text string) []Code {
 			}
 			joined += w
 		}
-		add(joined)
+		if len(joined) == Symbols {
+			add(joined)
+		}
 	}
 	found := append(mixed, letters...)
 	return found[:min(len(found), maxCandidates)]
