@@ -47,7 +47,7 @@ type roomLatencyTest struct {
 }
 
 func TestBlockedClientDelaysNoOthers(t *testing.T) {
-	// By default, a node with a small heap lets garbage grow to four times its heap size. This test's messages alone
+	// By default, a busy node with a small heap lets garbage grow to four times its heap size. This test's messages alone
 	// would then raise the node's RSS by about maxMemoryGrowth, so the test overrides that default. With -fault.runs,
 	// the test keeps the default and only logs the memory usage.
 	var env []string

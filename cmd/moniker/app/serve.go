@@ -215,6 +215,7 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	if err != nil {
 		return closeUnstartedNode(node, err)
 	}
+	resources.WatchConnections(func() int64 { return front.Counts().Connections })
 	p.metrics.Handle("/", monitor.StatusPage(node, p.clock.Boot))
 	p.metrics.Handle("/healthz", monitor.LivenessHandler(node))
 	p.metrics.Handle("/readyz", monitor.ReadinessHandler(node, sshCtx.Done()))
@@ -256,7 +257,6 @@ func run(ctx context.Context, p nodeDeps, join *joinTargetCheck) error {
 	})
 	wg.Go(func() { p.pushTransport.keepResolving(sshCtx, p.record.Push) })
 	wg.Go(func() { backups.RunSchedule(sshCtx) })
-	wg.Go(func() { resources.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	wg.Go(func() { saveAncestorClusters(sshCtx, node, p) })
 	wg.Go(func() { persistFeatureLevel(operatorCtx, node, p) })
 	wg.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })

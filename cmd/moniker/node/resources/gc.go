@@ -1,101 +1,124 @@
 package resources
 
 import (
-	"context"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// Each garbage collection scans the whole state and the stacks of all sessions. A node therefore collects less often
-// than Go does by default, as long as this costs little memory.
-const (
-	gcHeadroomBytes = 256 << 20
-	minGCPercent    = 50 // applies to a large heap, which a snapshot makes even larger while it is verified
-	maxGCPercent    = 400
-)
+// minTrimBytes is the least spare memory that is worth a forced collection.
+const minTrimBytes = 8 << 20
 
-// An idle node does not need GC headroom. After an idleInterval with no garbage collection and few messages, the node
-// forces a collection and returns memory to the OS, unless little memory would be freed. A busy node never forces a
-// collection, because that would delay messages.
-const (
-	idleInterval    = 10 * time.Second
-	maxIdleMessages = 10 // max messages per idleInterval for a node to count as idle
-	minTrimPercent  = 20 // minimum spare memory worth returning to the OS, as a percentage of the memory in use
-	minTrimBytes    = 8 << 20
-)
-
-// TuneGC adjusts the garbage collector's target percentage to the memory in use, immediately and after each
-// collection. It does nothing if GOGC is set. Call it once per process.
+// TuneGC keeps the garbage collector's target percentage adjusted to what the process does, and returns the memory of a
+// burst to the OS. It does nothing if GOGC is set. Call it once per process.
 func TuneGC() {
-	if os.Getenv("GOGC") == "" {
-		retuneGC(processMemoryLimit(os.DirFS("/")))
-	}
-}
-
-func retuneGC(limit int64) {
-	used := readHeapStats().used
-	debug.SetGCPercent(targetGCPercent(used))
-	if limit != unlimited && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(softMemoryLimit(limit, int64(used)))
-	}
-	runtime.AddCleanup(new(*byte), func(struct{}) { retuneGC(limit) }, struct{}{}) // the object is unreachable, so its cleanup runs after the next collection
-}
-
-// TrimWhenIdle returns unused memory to the OS when the node is idle. It checks every idleInterval until ctx is done,
-// and does nothing if GOGC is set. The messages function returns how many messages the node has applied.
-func TrimWhenIdle(ctx context.Context, messages func() int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	var before activityCounters
-	for {
-		select {
-		case <-time.After(idleInterval):
-		case <-ctx.Done():
-			return
+	t := &gcTuner{memoryLimit: unlimited, last: activity{allocated: maxGarbageBytes}} // the start counts as a burst
+	if os.Getenv("GOMEMLIMIT") == "" {
+		t.memoryLimit = processMemoryLimit(os.DirFS("/"))
+	}
+	callAfterEachCollection(t.adjustToCollection)
+	go func() { // runs for as long as the process
+		for range time.Tick(gcWindow) {
+			t.endWindow()
 		}
-		h := readHeapStats()
-		now := activityCounters{h.collections, messages()}
-		if h.shouldTrim(before, now) {
-			debug.FreeOSMemory()
-		}
-		before = now
+	}()
+}
+
+// callAfterEachCollection calls f now and after each garbage collection.
+func callAfterEachCollection(f func()) {
+	f()
+	runtime.AddCleanup(new(*byte), callAfterEachCollection, f) // the object is unreachable, so its cleanup runs after the next collection
+}
+
+// countConnections is the function of WatchConnections. Like the garbage collector, it belongs to the process.
+var countConnections atomic.Pointer[func() int64]
+
+// WatchConnections lets the tuning of TuneGC notice when a crowd logs in. The count function returns the number of open
+// connections.
+func WatchConnections(count func() int64) { countConnections.Store(&count) }
+
+// gcTuner adjusts the garbage collector after each collection and after each gcWindow.
+type gcTuner struct {
+	memoryLimit int64
+
+	mu      sync.Mutex
+	percent uint64       // the current target percentage
+	start   processStats // at the start of the current window
+	last    activity     // of the previous window
+}
+
+// adjustToCollection reacts to a burst before its window has ended, and adjusts the soft memory limit.
+func (t *gcTuner) adjustToCollection() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := readProcessStats()
+	t.setPercentLocked(now)
+	if t.memoryLimit != unlimited {
+		debug.SetMemoryLimit(softMemoryLimit(t.memoryLimit, int64(now.used)))
 	}
 }
 
-// activityCounters holds the counters that show whether a node is idle.
-type activityCounters struct {
-	collections uint64
-	messages    int64
+// endWindow begins the next window. If a burst has left memory behind, it returns that memory at once, because the
+// runtime would need several collections for that.
+func (t *gcTuner) endWindow() {
+	t.mu.Lock()
+	now := readProcessStats()
+	t.last = now.since(t.start)
+	t.start = now
+	t.setPercentLocked(now)
+	trim := now.shouldTrim(t.percent)
+	t.mu.Unlock()
+	if trim {
+		debug.FreeOSMemory()
+	}
 }
 
-// heapStats holds memory statistics from the Go runtime.
-type heapStats struct {
+func (t *gcTuner) setPercentLocked(now processStats) {
+	percent := targetGCPercent(now.used, t.last.merge(now.since(t.start)))
+	if percent != t.percent {
+		t.percent = percent
+		debug.SetGCPercent(int(percent))
+	}
+}
+
+// processStats is one reading of what the tuning depends on.
+type processStats struct {
 	used        uint64 // bytes of live heap and stacks at the last collection
 	spare       uint64 // bytes that are free but not returned to the OS, or were allocated since the last collection
-	collections uint64
+	allocated   uint64 // bytes allocated since the process started
+	connections int64
 }
 
-func readHeapStats() heapStats {
+func readProcessStats() processStats {
 	s := []metrics.Sample{
-		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/cycles/total:gc-cycles"},
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}
 	metrics.Read(s)
 	live, held := s[0].Value.Uint64(), s[3].Value.Uint64()+s[4].Value.Uint64()
-	return heapStats{used: live + s[1].Value.Uint64(), spare: held - min(live, held), collections: s[2].Value.Uint64()}
+	stats := processStats{used: live + s[1].Value.Uint64(), spare: held - min(live, held), allocated: s[2].Value.Uint64()}
+	if count := countConnections.Load(); count != nil {
+		stats.connections = (*count)()
+	}
+	return stats
 }
 
-func (h heapStats) shouldTrim(before, now activityCounters) bool {
-	idle := now.collections == before.collections && now.messages-before.messages <= maxIdleMessages
-	return idle && h.spare > max(h.used*minTrimPercent/100, minTrimBytes)
+// since returns what the process has done since an earlier reading.
+func (s processStats) since(earlier processStats) activity {
+	return activity{allocated: s.allocated - earlier.allocated, crowdArrives: isCrowd(earlier.connections, s.connections)}
 }
 
-func targetGCPercent(used uint64) int {
-	return int(min(max(100*gcHeadroomBytes/max(used, 1), minGCPercent), maxGCPercent))
+// shouldTrim reports whether the process holds over twice the garbage that the target percentage allows. A steady load
+// does not lead to that.
+func (s processStats) shouldTrim(percent uint64) bool {
+	return s.spare > max(2*s.used*percent/100, minTrimBytes)
 }
 
 // softMemoryLimit returns the value for debug.SetMemoryLimit. A soft limit is needed because the GC percentage adapts

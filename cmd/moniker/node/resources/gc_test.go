@@ -3,55 +3,103 @@ package resources
 import (
 	"runtime"
 	"runtime/metrics"
+	"sync/atomic"
 	"testing"
-	"time"
 )
 
-func TestGCPercentFallsForLargeHeap(t *testing.T) {
-	for mib, want := range map[uint64]int{0: 400, 64: 400, 128: 200, 256: 100, 320: 80, 4096: 50} {
-		if got := targetGCPercent(mib << 20); got != want {
-			t.Errorf("%d MiB: %d %%, want %d %%", mib, got, want)
-		}
-	}
-}
+const mib = 1 << 20
 
-func TestGCPercentTracksMemoryInUse(t *testing.T) {
-	t.Setenv("GOGC", "")
-	await := func(large bool) {
-		t.Helper()
-		pace := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		for end := time.Now().Add(time.Minute); time.Now().Before(end); runtime.GC() {
-			metrics.Read(pace)
-			if (pace[0].Value.Uint64() == minGCPercent) == large {
-				return
-			}
-		}
-		t.Fatalf("the pace stays at %d %%", pace[0].Value.Uint64())
-	}
-	TuneGC()
-	await(false)
-	state := make([]byte, 2*gcHeadroomBytes)
-	await(true)
-	runtime.KeepAlive(state)
-	await(false)
-}
-
-func TestOnlyIdleNodeReturnsMemoryToOS(t *testing.T) {
-	before := activityCounters{collections: 7, messages: 3}
+func TestGCPercentFollowsAllocationRate(t *testing.T) {
 	for _, c := range []struct {
-		heap heapStats
-		now  activityCounters
-		want bool
+		name     string
+		used     uint64
+		activity activity
+		want     uint64
 	}{
-		{heapStats{used: 200 << 20, spare: 50 << 20}, before, true},
-		{heapStats{used: 200 << 20, spare: 50 << 20}, activityCounters{collections: 8, messages: 3}, false},
-		{heapStats{used: 200 << 20, spare: 50 << 20}, activityCounters{collections: 7, messages: 4}, true},
-		{heapStats{used: 200 << 20, spare: 50 << 20}, activityCounters{collections: 7, messages: 100}, false},
-		{heapStats{used: 200 << 20, spare: 30 << 20}, before, false},
-		{heapStats{used: 4 << 20, spare: 4 << 20}, before, false},
+		{"idle", 4 * mib, activity{}, 20},
+		{"a large room that talks slowly", 50 * mib, activity{allocated: 5 * mib / 2}, 20},
+		{"a busy room", 16 * mib, activity{allocated: 9 * mib}, 90},
+		{"a replay", 16 * mib, activity{allocated: 200 * mib}, 400},
+		{"a replay of a large state", 128 * mib, activity{allocated: 200 * mib}, 200},
+		{"a replay of a huge state", 4096 * mib, activity{allocated: 200 * mib}, 50},
+		{"a crowd", 16 * mib, activity{allocated: 200 * mib, crowdArrives: true}, 25},
 	} {
-		if got := c.heap.shouldTrim(before, c.now); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+		if got := targetGCPercent(c.used, c.activity); got != c.want {
+			t.Errorf("%s: %d %%, want %d %%", c.name, got, c.want)
 		}
 	}
+}
+
+func TestOrdinaryLoginsAreNoCrowd(t *testing.T) {
+	for counts, want := range map[[2]int64]bool{
+		{0, 10}: false, {0, 100}: true, {5000, 5100}: false, {5000, 5400}: true, {5000, 0}: false,
+	} {
+		if got := isCrowd(counts[0], counts[1]); got != want {
+			t.Errorf("from %d to %d connections: %v", counts[0], counts[1], got)
+		}
+	}
+}
+
+func TestOnlyMemoryOfBurstIsTrimmed(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		stats   processStats
+		percent uint64
+		want    bool
+	}{
+		{"after a burst", processStats{used: 50 * mib, spare: 100 * mib}, 20, true},
+		{"during a burst", processStats{used: 50 * mib, spare: 200 * mib}, 400, false},
+		{"a steady load", processStats{used: 50 * mib, spare: 15 * mib}, 20, false},
+		{"a small node", processStats{used: 4 * mib, spare: 6 * mib}, 20, false},
+	} {
+		if got := c.stats.shouldTrim(c.percent); got != c.want {
+			t.Errorf("%s: %v", c.name, got)
+		}
+	}
+}
+
+var garbage []byte
+
+// The test calls the tuner in place of its timer and of the collector.
+func TestTunerFollowsBurstsAndCrowds(t *testing.T) {
+	var connections atomic.Int64
+	WatchConnections(connections.Load)
+	tuner := &gcTuner{memoryLimit: unlimited}
+	expect := func(when string, want uint64) {
+		t.Helper()
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(percent)
+		if got := percent[0].Value.Uint64(); got != want {
+			t.Errorf("%s: %d %%, want %d %%", when, got, want)
+		}
+	}
+	burst := func() {
+		for range 64 {
+			garbage = make([]byte, mib)
+		}
+		runtime.GC()
+		tuner.adjustToCollection()
+	}
+	tuner.endWindow()
+	tuner.endWindow()
+	expect("idle", minGCPercent)
+
+	burst()
+	expect("as a burst begins", maxGCPercent)
+	tuner.endWindow()
+	expect("in the burst's next window", maxGCPercent)
+	tuner.endWindow()
+	expect("after the burst", minGCPercent)
+	if spare := readProcessStats().spare; spare > minTrimBytes {
+		t.Errorf("the process keeps %d bytes of the burst", spare)
+	}
+
+	connections.Store(100)
+	burst()
+	expect("as a crowd arrives", crowdGCPercent)
+	tuner.endWindow()
+	burst()
+	expect("in the crowd's next window", crowdGCPercent)
+	tuner.endWindow()
+	expect("in a burst after the crowd", maxGCPercent)
 }
