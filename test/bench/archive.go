@@ -191,13 +191,13 @@ func measurePosts(b *bench) error {
 			rates[half], queued[half] = ask("talk-steady ", 5*b.duration), peakQueue()
 		}
 		b.add(fmt.Sprintf("posts for %s, of %d a second", 10*b.duration, steadyGoal),
-			"/s", min(rates[0], rates[1])).withBaseline(plainSQLite, plain.rate).withBaseline("goal", steadyGoal)
+			"/s", min(rates[0], rates[1])).withBaseline("goal", steadyGoal)
 		b.add("the fullest queue in the first half of that time", "%", queued[0])
 		b.add("the fullest queue in the second half", "%", queued[1])
 		b.add("rows of the leader that wait for the index then", "rows", ask("unindexed"))
 		burst := (10 * b.duration / 3).Round(time.Millisecond)
 		b.add(fmt.Sprintf("posts for %s, %d in flight", burst, inFlight),
-			"/s", ask("talk-rate ", burst)).withBaseline(plainSQLite, plain.rate).withBaseline("goal", burstGoal)
+			"/s", ask("talk-rate ", burst)).withBaseline("goal", burstGoal)
 		b.add("the fullest queue meanwhile", "%", peakQueue())
 		return err
 	})

@@ -43,8 +43,8 @@ func measureCommands(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.add(fmt.Sprintf("claims, %d in flight", inFlight), "/s", claim.rate).withBaseline("raw raft", raw.rate)
-	b.add(fmt.Sprintf("posts, %d in flight", inFlight), "/s", post.rate).withBaseline("raw raft", raw.rate)
+	b.add(fmt.Sprintf("claims, %d in flight", inFlight), "/s", claim.rate).withBaseline("raw raft without state", raw.rate)
+	b.add(fmt.Sprintf("posts, %d in flight", inFlight), "/s", post.rate).withBaseline("raw raft without state", raw.rate)
 	b.add("one post, p50", "ms", post.latency).withBaseline("raw raft", raw.latency).withBaseline("fsync", fsync)
 	return nil
 }
