@@ -26,9 +26,8 @@ const (
 // terminal and post the messages.
 type clientPool struct {
 	startedAt time.Time
-	padTo     int    // size in bytes to which messages are padded for the bare server; zero for moniker
-	mentions  bool   // each message mentions the next listener
-	prompt    string // text that ends the welcome screen of a terminal
+	padTo     int  // size in bytes to which messages are padded for the bare server; zero for moniker
+	mentions  bool // each message mentions the next listener
 	readers   sync.WaitGroup
 
 	deliveryTimeout time.Duration                                        // how long awaitDeliveries waits
@@ -46,7 +45,7 @@ type clientPool struct {
 }
 
 func newClientPool() *clientPool {
-	c := &clientPool{startedAt: time.Now(), prompt: monikerPrompt, deliveryTimeout: defaultTimeout, reached: make(chan struct{}, 1)}
+	c := &clientPool{startedAt: time.Now(), deliveryTimeout: defaultTimeout, reached: make(chan struct{}, 1)}
 	c.onTimestamp = func(_ int, sent time.Duration) { c.recordDelay(time.Since(c.startedAt) - sent) }
 	return c
 }
@@ -94,8 +93,13 @@ func dial(addr, name string, localAddr net.Addr) (*ssh.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return handshake(conn, name)
+}
+
+// handshake authenticates the named user on a connection.
+func handshake(conn net.Conn, name string) (*ssh.Client, error) {
 	defer time.AfterFunc(defaultTimeout, func() { conn.Close() }).Stop()
-	c, channels, requests, err := ssh.NewClientConn(conn, addr, &ssh.ClientConfig{ // NewClientConn closes conn on failure
+	c, channels, requests, err := ssh.NewClientConn(conn, "server", &ssh.ClientConfig{ // NewClientConn closes conn on failure
 		Config: ssh.Config{Ciphers: []string{ssh.CipherChaCha20Poly1305}},
 		User:   name, Auth: []ssh.AuthMethod{ssh.PublicKeys(rig.Key(name))}, HostKeyCallback: ssh.InsecureIgnoreHostKey(),
 	})
@@ -111,8 +115,13 @@ func (c *clientPool) login(addr, name string, terminal bool, localAddr net.Addr)
 	if err != nil {
 		return err
 	}
+	return c.addSession(client, name, terminal)
+}
+
+// addSession starts a client's shell and waits for its welcome screen. It closes the client if that fails.
+func (c *clientPool) addSession(client *ssh.Client, name string, terminal bool) error {
 	defer time.AfterFunc(defaultTimeout, func() { client.Close() }).Stop()
-	in, out, err := startShell(client, terminal, c.prompt)
+	in, out, err := startShell(client, terminal, monikerPrompt)
 	if err == nil && c.onLogin != nil {
 		err = c.onLogin(name, in, out)
 	}

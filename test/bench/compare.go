@@ -5,153 +5,214 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"moniker/test/support/rig"
+	"golang.org/x/crypto/ssh"
 )
 
-// comparedStats holds the results of one server in one room.
-type comparedStats struct {
-	trafficStats
-	rssMiB float64
-	lost   int // number of deliveries that did not arrive
+// comparedRoom is a group of users who log in once, and the loads that they then generate.
+type comparedRoom struct {
+	users    int
+	rates    []int // messages a second
+	capacity bool  // a search for the capacity follows the rates
 }
 
-// comparedRooms returns the loads of "compare". Each user sends at half of ssh-chat's rate limit at most.
-func (b *bench) comparedRooms() (rooms []roomLoad) {
-	for _, room := range append(b.roomLoads(), roomLoad{b.users / 20, 25}) {
-		users := max(room.users, minUsers)
-		rooms = append(rooms, roomLoad{users, min(room.perSecond, users/2)})
-	}
-	slices.Reverse(rooms)
-	return slices.Compact(rooms)
-}
+func (r comparedRoom) capacityName() string { return fmt.Sprintf("%d users, capacity", r.users) }
 
-// measureComparison measures the same rooms on ssh-chat, one node and three nodes.
-func measureComparison(b *bench) error {
-	for _, room := range b.comparedRooms() {
-		theirs, err := b.measureSSHChatRoom(room)
-		if err != nil {
-			return fmt.Errorf("%s, ssh-chat: %w", room, err)
-		}
-		for _, cluster := range []struct {
-			name  string
-			nodes int
-		}{{"one node", 1}, {"three nodes", 3}} {
-			name := room.String() + ", " + cluster.name
-			ours, err := b.measureMonikerRoom(room, cluster.nodes)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
+// maxSSHChatRate returns the messages a second at which each user sends at half of ssh-chat's rate limit.
+func maxSSHChatRate(users int) int { return users / 2 }
+
+// comparedRooms returns the rooms of "compare", with the loads that -rows selects.
+func (b *bench) comparedRooms() (rooms []comparedRoom) {
+	for _, all := range []comparedRoom{{b.users / 20, []int{25}, false}, {b.users / 5, []int{100}, false}, {b.users, []int{25, 5}, true}} {
+		room := comparedRoom{users: max(all.users, minUsers)}
+		room.capacity = all.capacity && b.rows.MatchString(room.capacityName())
+		for _, rate := range all.rates {
+			rate = min(rate, maxSSHChatRate(room.users))
+			if b.rows.MatchString(roomLoad{room.users, rate}.String()) && !slices.Contains(room.rates, rate) {
+				room.rates = append(room.rates, rate)
 			}
-			b.add(name+": CPU of a delivery", "us", ours.cpu).withBaseline("ssh-chat", theirs.cpu)
-			b.add(name+": delay, p50", "ms", ours.p50).withBaseline("ssh-chat", theirs.p50)
-			b.add(name+": delay, p99", "ms", ours.p99).withBaseline("ssh-chat", theirs.p99)
-			b.add(name+": RSS", "MiB", ours.rssMiB).withBaseline("ssh-chat", theirs.rssMiB)
-			b.add(name+": deliveries lost", "", float64(ours.lost))
 		}
-		b.add(room.String()+", ssh-chat: deliveries lost", "", float64(theirs.lost)) // a separate row, because a baseline cannot be zero
+		rooms = slices.DeleteFunc(rooms, func(smaller comparedRoom) bool { return smaller.users == room.users })
+		if len(room.rates) > 0 || room.capacity {
+			rooms = append(rooms, room)
+		}
 	}
-	return nil
+	return rooms
 }
 
-func (b *bench) measureMonikerRoom(room roomLoad, nodes int) (stats comparedStats, err error) {
-	err = b.withGroup(func(g *processGroup) error {
-		if err := startMoniker(g, nodes, nil); err != nil {
-			return err
+// comparedServer is a program that serves a room.
+type comparedServer struct {
+	program
+	nodes         int // zero for ssh-chat
+	start         func(*processGroup) error
+	startTerminal terminalStarter
+	maxRate       int // messages a second that the server's rate limit allows in the room
+}
+
+func (s comparedServer) String() string { return s.name + ", " + clusterName(max(s.nodes, 1)) }
+
+func (b *bench) comparedServers(users int) (servers []comparedServer) {
+	startTerminal := func(client *ssh.Client) (io.Writer, io.Reader, error) { return startShell(client, true, monikerPrompt) }
+	for _, nodes := range b.nodeCounts {
+		start := func(g *processGroup) error { return startMoniker(g, nodes, nil) }
+		for _, p := range b.programs {
+			servers = append(servers, comparedServer{p, nodes, start, startTerminal, users * raisedLinesPerMinute / 60})
 		}
-		var pids []int
-		for _, p := range g.nodes {
-			pids = append(pids, p.proc.Pid())
-		}
-		stats, err = b.measureConversation(g, newConversation(), room, g.clientAddrs(), pids)
+	}
+	if b.sshChat != "" {
+		servers = append(servers, comparedServer{program{"ssh-chat", b.sshChat}, 0, startSSHChat, startSSHChatTerminal, maxSSHChatRate(users)})
+	}
+	return servers
+}
+
+func startSSHChat(g *processGroup) error {
+	key := filepath.Join(g.dir, "host_key")
+	if err := writePrivateKey(key, "host"); err != nil {
 		return err
-	})
-	return stats, err
+	}
+	return g.startProgram("Listening for connections", "--bind", g.clientAddr(0), "--identity", key)
 }
 
-func (b *bench) measureSSHChatRoom(room roomLoad) (stats comparedStats, err error) {
-	err = b.withGroup(func(g *processGroup) error {
-		key, addr := filepath.Join(g.dir, "host_key"), g.clientAddr(0)
-		if err := writePrivateKey(key, "host"); err != nil {
-			return err
-		}
-		server, err := rig.Start(exec.Command(b.sshChat, "--bind", addr, "--identity", key))
+func startSSHChatTerminal(client *ssh.Client) (io.Writer, io.Reader, error) {
+	in, out, err := startShell(client, true, "] ")
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err := io.WriteString(in, "/quiet\r"); err != nil {
+		return nil, nil, err
+	}
+	return in, out, readUntil(out, "Quiet mode is toggled ON")
+}
+
+// earlierRuns holds what one server has reached with one load in the runs so far.
+type earlierRuns struct {
+	delays   []time.Duration
+	capacity int // of the last run
+}
+
+func (b *bench) earlierRuns(s comparedServer, load string) *earlierRuns {
+	key := s.String() + ", " + load
+	if b.earlier[key] == nil {
+		b.earlier[key] = &earlierRuns{}
+	}
+	return b.earlier[key]
+}
+
+// measureComparison measures the same rooms on each server in turn.
+func measureComparison(b *bench) (failed error) {
+	for _, room := range b.comparedRooms() {
+		servers := b.comparedServers(room.users)
+		results, err := inTurn(b.run, servers, func(s comparedServer) (result, error) { return b.measureRoomOn(s, room) })
 		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%d users: %w", room.users, err))
+			continue
+		}
+		for _, nodes := range b.nodeCounts {
+			var beside []result
+			for i, s := range servers {
+				if s.nodes == nodes || s.nodes == 0 {
+					beside = append(beside, results[i])
+				}
+			}
+			b.addResults(clusterName(nodes)+", ", beside)
+		}
+	}
+	return failed
+}
+
+// measureRoomOn starts a server, logs in the room's users, and measures each load.
+func (b *bench) measureRoomOn(s comparedServer, room comparedRoom) (result, error) {
+	fmt.Fprintf(os.Stderr, "\t%d users: %s\n", room.users, s)
+	r := result{program: s.name}
+	err := b.withProgram(s.program, func(g *processGroup) error {
+		if err := s.start(g); err != nil {
 			return err
 		}
-		defer server.Kill()
-		if err := server.AwaitOutput("Listening for connections", defaultTimeout); err != nil {
+		emptyMiB, err := readOwnMiB(g.pids())
+		if err != nil {
 			return err
 		}
 		c := newConversation()
-		c.pool.prompt = "] "
-		c.pool.onLogin = func(_ string, in io.Writer, out io.Reader) error {
-			if _, err := io.WriteString(in, "/quiet\r"); err != nil {
-				return err
-			}
-			return readUntil(out, "Quiet mode is toggled ON")
-		}
-		stats, err = b.measureConversation(g, c, room, []string{addr}, []int{server.Pid()})
-		return err
-	})
-	return stats, err
-}
-
-// measureConversation logs in the room's users at addrs, warms up, and measures the server processes with the given IDs.
-func (b *bench) measureConversation(g *processGroup, c *conversation, room roomLoad, addrs []string, pids []int) (stats comparedStats, err error) {
-	defer c.pool.disconnect()
-	if err := c.pool.addListeners(addrs, 0, room.users, loginConcurrency); err != nil {
-		return stats, err
-	}
-	defer pauseGC()()
-	c.run(room.perSecond, 3*b.duration) // long enough for the keepalives to begin
-
-	// measureCPU only serves -profile here.
-	_, err = g.measureCPU(fmt.Sprint("compare", room.users), func() error {
-		before, _, err := readUsage(pids)
-		if err != nil {
+		defer c.pool.disconnect()
+		if err := c.login(g.clientAddrs(), room.users, s.startTerminal); err != nil {
 			return err
 		}
-		delays, lost := c.run(room.perSecond, 2*b.duration)
-		if len(delays) == 0 {
-			return errors.New("no message was delivered")
-		}
-		after, rssMiB, err := readUsage(pids)
-		stats = comparedStats{newTrafficStats((after - before).Seconds(), delays), rssMiB, lost}
-		return err
-	})
-	return stats, err
-}
+		// The warm-up lets the work of the logins end, and the keepalives begin.
+		c.talk(append(room.rates, min(firstRate, s.maxRate))[0], 3*b.duration/2, nil)
+		c.endRound()
 
-// readUsage returns the total CPU time and RSS of the processes. It adds up the nanoseconds of their threads, because
-// /proc/PID/stat counts in ticks of 10 ms. The sum omits threads that have exited, but Go retains its threads.
-func readUsage(pids []int) (cpu time.Duration, rssMiB float64, err error) {
-	for _, pid := range pids {
-		rss, rssErr := readResidentMiB(pid)
-		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-		if err := errors.Join(err, rssErr); err != nil {
-			return 0, 0, err
-		}
-		rssMiB += rss
-		for _, thread := range threads {
-			var used time.Duration
-			if err := scanFile(fmt.Sprintf("/proc/%d/task/%s/schedstat", pid, thread.Name()), &used); err != nil {
-				return 0, 0, err
+		for i, rate := range room.rates {
+			load := roomLoad{room.users, rate}
+			cost, err := g.measureRound(c, rate, 5*b.duration)
+			if err != nil {
+				return err
 			}
-			cpu += used
+			figures := cost.figures(len(g.nodes))
+			if i == 0 { // a later load inherits the garbage of the first
+				figures = append(figures,
+					figure{"own memory of a node", "MiB", cost.ownMiB / float64(len(g.nodes))},
+					figure{"memory of a connection", "KiB", 1024 * (cost.ownMiB - emptyMiB) / float64(room.users)})
+			}
+			earlier := b.earlierRuns(s, load.String())
+			earlier.delays = append(earlier.delays, cost.delays...)
+			if b.runs > 1 && b.run == b.runs-1 {
+				figures = append(figures, figure{"delay, p99 of all runs together", "ms", millis(percentile(earlier.delays, 99))})
+			}
+			for _, f := range figures {
+				r.figures = append(r.figures, figure{load.String() + ": " + f.name, f.unit, f.value})
+			}
 		}
-	}
-	return cpu, rssMiB, nil
+		if room.capacity {
+			earlier := b.earlierRuns(s, room.capacityName())
+			earlier.capacity = searchCapacity(earlier.capacity, s.maxRate, func(perSecond int) bool {
+				defer pauseGC()()
+				return c.sustains(perSecond, 2*b.duration)
+			})
+			name := fmt.Sprintf("%s: lines with a p99 under %s", room.capacityName(), maxDelay)
+			r.figures = append(r.figures, figure{name, "/s", float64(earlier.capacity)})
+		}
+		return nil
+	})
+	return r, err
 }
 
-// scanFile parses the first fields of a file into values.
-func scanFile(file string, values ...any) error {
-	text, err := os.ReadFile(file)
-	if err == nil {
-		_, err = fmt.Sscan(string(text), values...)
+// roundCost holds the deliveries of a round, and what the servers together have used for them.
+type roundCost struct {
+	round
+	usage
+	collections int
+	busyPercent float64 // of the machine's cores, including the clients' share
+}
+
+// measureRound posts at a rate for the given duration.
+func (g *processGroup) measureRound(c *conversation, perSecond int, duration time.Duration) (cost roundCost, err error) {
+	defer pauseGC()()
+	collections := g.countCollections()
+	before, beforeErr := readUsage(g.pids())
+	ticksBefore, ticksBeforeErr := readMachineTicks()
+	cost.ownMiB, err = meanOwnMiB(g.pids(), func() { c.talk(perSecond, duration, nil) })
+	ticks, ticksErr := readMachineTicks()
+	cost.round = c.endRound()
+	after, afterErr := readUsage(g.pids())
+	if len(cost.delays) == 0 {
+		return cost, errors.New("no message was delivered")
 	}
-	return err
+	cost.cpu = after.cpu - before.cpu
+	cost.collections = g.countCollections() - collections
+	cost.busyPercent = ticks.busyPercentSince(ticksBefore)
+	return cost, errors.Join(err, beforeErr, ticksBeforeErr, ticksErr, afterErr)
+}
+
+func (c roundCost) figures(nodes int) []figure {
+	return []figure{
+		{"CPU of a delivery", "us", 1e6 * c.cpu.Seconds() / float64(c.delivered)},
+		{"delay, p50", "ms", millis(percentile(c.delays, 50))},
+		{"delay, p99", "ms", millis(percentile(c.delays, 99))},
+		{"deliveries lost", "", float64(c.lost)},
+		{"cores in use", "%", c.busyPercent},
+		{"garbage collections of a node", "", float64(c.collections) / float64(nodes)},
+	}
 }

@@ -1,10 +1,15 @@
 package main
 
 import (
+	"errors"
 	"io"
+	"net"
 	"os"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +25,7 @@ func (f keyboardFunc) Write(p []byte) (int, error) { return len(p), f(string(p))
 // listener after that listener's delay. A listener with a negative delay is disconnected.
 func fakeConversation(delays []time.Duration) *conversation {
 	c := newConversation()
+	c.isProbe = func(int) bool { return true }
 	for author := range delays {
 		c.pool.keyboards = append(c.pool.keyboards, keyboardFunc(func(line string) error {
 			if delays[author] < 0 {
@@ -53,25 +59,80 @@ func TestConversationCountsDeliveriesAndLosses(t *testing.T) {
 			c := fakeConversation(test.listeners)
 			for run := range 2 {
 				began := time.Now()
-				delays, lost := c.run(1, 3*s)
+				c.talk(1, 3*s, nil)
+				r := c.endRound()
 				took := time.Since(began).Round(s)
-				if !slices.Equal(delays, test.delays) || lost != test.lost || took != test.took {
-					t.Errorf("%s, run %d: delays %v and %d lost after %s, want %+v", name, run, delays, lost, took, test)
+				if !slices.Equal(r.delays, test.delays) || r.lost != test.lost || took != test.took {
+					t.Errorf("%s, run %d: delays %v and %d lost after %s, want %+v", name, run, r.delays, r.lost, took, test)
 				}
 			}
 		})
 	}
 }
 
-func TestComparedRoomsStayBelowSSHChatsRateLimit(t *testing.T) {
-	for users, want := range map[int][]roomLoad{
-		1000: {{50, 25}, {200, 100}, {1000, 25}},
-		100:  {{10, 5}, {20, 10}, {100, 25}},
-		10:   {{10, 5}},
-	} {
-		if got := (&bench{users: users}).comparedRooms(); !slices.Equal(got, want) {
-			t.Errorf("-users %d: got %v, want %v", users, got, want)
+func TestOnlyProbesMeasureDelayButAllListenersCountLosses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fakeConversation([]time.Duration{time.Second, time.Millisecond, time.Second, -1})
+		c.isProbe = func(listener int) bool { return listener == 1 }
+		c.talk(1, time.Second, nil)
+		if got, want := c.endRound(), (round{delays: []time.Duration{time.Millisecond}, delivered: 2, lost: 1}); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
+	})
+}
+
+func TestComparedRoomsFollowFlagsAndSSHChatsRateLimit(t *testing.T) {
+	for _, test := range []struct {
+		users int
+		rows  string
+		want  []comparedRoom
+	}{
+		{1000, "", []comparedRoom{{50, []int{25}, false}, {200, []int{100}, false}, {1000, []int{25, 5}, true}}},
+		{100, "", []comparedRoom{{10, []int{5}, false}, {20, []int{10}, false}, {100, []int{25, 5}, true}}},
+		{10, "", []comparedRoom{{10, []int{5}, true}}},
+		{1000, "^200|, 5 lines", []comparedRoom{{200, []int{100}, false}, {1000, []int{5}, false}}},
+		{1000, "capacity", []comparedRoom{{1000, nil, true}}},
+	} {
+		b := &bench{users: test.users, rows: regexp.MustCompile(test.rows)}
+		if got := b.comparedRooms(); !reflect.DeepEqual(got, test.want) {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}
+
+func TestLightConnWaitsForDataUntilItIsClosed(t *testing.T) {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	conn, err := net.DialTCP("tcp", nil, listener.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	light, err := newLightConn(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer light.Close()
+	if err := light.file.SetDeadline(time.Time{}); !errors.Is(err, os.ErrNoDeadline) {
+		t.Errorf("the poller watches the socket: %v", err)
+	}
+	server, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer server.Close()
+	running.Go(func() { io.Copy(server, server) })
+	io.WriteString(light, "echo")
+	if err := readUntil(light, "echo"); err != nil {
+		t.Error(err)
+	}
+	running.Go(func() { light.Close() })
+	if _, err := light.Read(make([]byte, 1)); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("a read during Close: %v", err)
 	}
 }
 
@@ -80,10 +141,10 @@ func TestUsageAgreesWithGetrusage(t *testing.T) {
 		rig.SkipUnavailable(t, err.Error())
 	}
 	before := cpuUsed()
-	cpu, rssMiB, err := readUsage([]int{os.Getpid(), os.Getpid()})
+	used, err := readUsage([]int{os.Getpid(), os.Getpid()})
 	after := cpuUsed()
 	const rounding = 1e-5 // Getrusage truncates to microseconds
-	if each := cpu.Seconds() / 2; err != nil || each < 0.9*before || each > after+rounding || rssMiB < 2 {
-		t.Errorf("twice this process: %s and %.0f MiB, %v; Getrusage reports %f to %f s", cpu, rssMiB, err, before, after)
+	if each := used.cpu.Seconds() / 2; err != nil || each < 0.9*before || each > after+rounding || used.ownMiB < 2 {
+		t.Errorf("twice this process: %s and %.0f MiB, %v; Getrusage reports %f to %f s", used.cpu, used.ownMiB, err, before, after)
 	}
 }

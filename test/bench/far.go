@@ -97,7 +97,7 @@ func (f *farBench) measureClient(name string, start clientStarter) error {
 		{"post, its network pauses for 2 s", func(what string) error { return f.measurePost(what, start, f.pause) }},
 	} {
 		what := name + ": " + row.what
-		if !strings.Contains(what, f.farRows) {
+		if !f.rows.MatchString(what) {
 			continue
 		}
 		if _, err := f.runAdmin("node lead " + nodeName(0)); err != nil { // a loaded machine can cause an election

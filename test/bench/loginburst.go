@@ -49,6 +49,14 @@ func measureLoginBurst(b *bench) error {
 	return nil
 }
 
+// sourceAddr returns a loopback address that only user i has.
+func sourceAddr(i int) net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 1, byte(i/250), byte(1+i%250))}
+}
+
+// retryPause returns how long a user waits after a failed login.
+func retryPause() time.Duration { return time.Second/2 + rand.N(time.Second) }
+
 // loginBurst logs in the given number of users simultaneously. A failed login is retried after about a second.
 func (c *clientPool) loginBurst(addr string, users int) (r loginBurstResult, err error) {
 	first, last := make([]error, users), make([]error, users)
@@ -56,10 +64,10 @@ func (c *clientPool) loginBurst(addr string, users int) (r loginBurstResult, err
 	began := time.Now()
 	for i := range users {
 		wg.Go(func() {
-			from := &net.TCPAddr{IP: net.IPv4(127, 1, byte(i/250), byte(1+i%250))}
+			from := sourceAddr(i)
 			first[i] = c.login(addr, userName(i), true, from)
 			for last[i] = first[i]; last[i] != nil && time.Since(began) < defaultTimeout; last[i] = c.login(addr, userName(i), true, from) {
-				<-time.After(time.Second/2 + rand.N(time.Second))
+				<-time.After(retryPause())
 			}
 		})
 	}

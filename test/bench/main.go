@@ -151,6 +151,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -161,14 +162,19 @@ type bench struct {
 	duration   time.Duration // base duration of each load
 	kills      int
 	users      int
-	messages   int      // number of messages in the generated archive
-	archiveDir string   // directory of the generated archive
-	profileDir string   // directory for CPU profiles; "" disables profiling
-	sshChat    string   // the ssh-chat program for "compare"
-	only       []string // names of the selected scenarios
+	messages   int            // number of messages in the generated archive
+	archiveDir string         // directory of the generated archive
+	profileDir string         // directory for CPU profiles; "" disables profiling
+	only       []string       // names of the selected scenarios
+	rows       *regexp.Regexp // selects the rows of "far", "compare" and "return"
+	runs, run  int            // number of runs, and index of the current one
+
+	programs   []program               // this release, and the previous one if it was given
+	sshChat    string                  // the ssh-chat program for "compare"; may be ""
+	nodeCounts []int                   // sizes of the clusters in "compare" and "lone"
+	earlier    map[string]*earlierRuns // results of "compare", by load and server
 
 	clientProgram string // the moniker program whose clients "far" runs; "" for those of this program
-	farRows       string // "far" measures only the rows that contain this text
 
 	report
 }
@@ -189,8 +195,15 @@ func scenarios() []scenario {
 		{"generate", (*bench).generateArchive}, {"search", measureSearch}, {"start", measureStartup}, {"fill", measureBackfill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchContention}, {"repair", measureRepair}, {"push", measurePush},
 		{"call", measureCalls}, {"alerts", measureAlertStorms}, {"rollcall", measureRollCalls}, {"tap", measureTaps},
-		{"far", measureFarClients}, {"compare", measureComparison},
+		{"far", measureFarClients}, {"compare", measureComparison}, {"lone", measureLonePosts}, {"return", measureReturns},
+		{"replay", measureReplay}, {"restore", measureRestore},
 	}
+}
+
+// runsPrograms reports whether a scenario runs the programs of -program and -previous instead of this benchmark's
+// copy of moniker.
+func runsPrograms(scenario string) bool {
+	return slices.Contains([]string{"compare", "lone", "return", "replay", "restore"}, scenario)
 }
 
 func main() {
@@ -208,28 +221,38 @@ func run(args []string, out io.Writer) error {
 	for _, p := range scenarios() {
 		names = append(names, p.name)
 	}
-	b, flags := &bench{}, flag.NewFlagSet("bench", flag.ExitOnError)
-	defaults := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "push" || name == "compare" })
-	only := flags.String("only", strings.Join(defaults, ","), "the parts to measure; push, which takes minutes at any size, and compare run only if named")
+	b, flags := &bench{earlier: map[string]*earlierRuns{}}, flag.NewFlagSet("bench", flag.ExitOnError)
+	defaults := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "push" || runsPrograms(name) })
+	only := flags.String("only", strings.Join(defaults, ","), "the parts to measure; push, compare, lone, return, replay and restore run only if named")
 	runs := flags.Int("runs", 1, "how often to measure; the medians are printed")
 	format := flags.String("o", "table", "table or json")
 	seconds := flags.Float64("seconds", 2, "duration of each load")
 	front := flags.Int("front", 0, "short for -only front -users N")
 	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
-	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere and scale 5 times, size and rollcall 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere, return and scale 5 times, size and rollcall 10 times, and size, reads and restore 100 times as many names; erasures has 30 erasures for each, and replay 30 messages")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")
 	flags.StringVar(&b.sshChat, "ssh-chat", "", "the ssh-chat `program` that the part compare runs")
 	flags.StringVar(&b.clientProgram, "client", "", "another moniker `program`, whose chat and webhook the part far runs")
-	flags.StringVar(&b.farRows, "rows", "", "measure only the rows of the part far that contain this `text`")
+	current := flags.String("program", "", "the moniker `program` that compare, lone, return, replay and restore run; by default it is built")
+	previous := flags.String("previous", "", "the `program` of another release, which takes turns with -program")
+	nodes := flags.Int("nodes", 0, "1 or 3, to measure only clusters of that size in the parts compare and lone")
+	rows := flags.String("rows", "", "measure only the rows of the parts far, compare and return that match this regular `expression`")
 	_ = flags.Parse(args) // Parse exits on error
 	if *front > 0 {
 		*only, b.users = "front", max(*front, minUsers)
 	}
 	b.duration = time.Duration(*seconds * float64(time.Second))
+	b.nodeCounts = []int{1, maxVoters}
+	var err error
+	b.rows, err = regexp.Compile(*rows)
 	switch {
+	case err != nil:
+		return fmt.Errorf("-rows: %w", err)
+	case *nodes != 0 && !slices.Contains(b.nodeCounts, *nodes):
+		return errors.New("-nodes is 1 or 3")
 	case flags.NArg() > 0:
 		return fmt.Errorf("unexpected argument: %s", flags.Arg(0))
 	case *format != "table" && *format != "json":
@@ -241,6 +264,9 @@ func run(args []string, out io.Writer) error {
 	case *snapshots != "":
 		return runSnapshotBenchmark(*snapshots, out)
 	}
+	if *nodes != 0 {
+		b.nodeCounts = []int{*nodes}
+	}
 	var chosen []scenario
 	for name := range strings.SplitSeq(*only, ",") {
 		i := slices.Index(names, strings.TrimSpace(name))
@@ -249,8 +275,17 @@ func run(args []string, out io.Writer) error {
 		}
 		chosen, b.only = append(chosen, scenarios()[i]), append(b.only, names[i])
 	}
-	if slices.Contains(b.only, "compare") != (b.sshChat != "") {
-		return errors.New("-only compare and -ssh-chat PROGRAM must be used together")
+	if b.sshChat != "" && !slices.Contains(b.only, "compare") {
+		return errors.New("-ssh-chat needs -only compare")
+	}
+	if slices.ContainsFunc(b.only, runsPrograms) {
+		remove, err := b.preparePrograms(*current, *previous)
+		if err != nil {
+			return err
+		}
+		defer remove()
+	} else if *current != "" || *previous != "" {
+		return errors.New("-program and -previous need -only with compare, lone, return, replay or restore")
 	}
 	if b.archiveDir == "" {
 		dir, err := os.MkdirTemp("", "moniker-bench")
@@ -267,7 +302,9 @@ func run(args []string, out io.Writer) error {
 // spike on the machine does not skew all runs of one scenario. A failing scenario does not stop the others.
 func (b *bench) runScenarios(chosen []scenario, runs int) (failed error) {
 	began := time.Now()
+	b.runs = runs
 	for i := range runs {
+		b.run = i
 		for _, p := range chosen {
 			fmt.Fprintf(os.Stderr, "%4.0f s, run %d of %d: %s\n", time.Since(began).Seconds(), i+1, runs, p.name)
 			b.scenario = p.name

@@ -25,7 +25,8 @@ func TestReportHasMediansAndRatios(t *testing.T) {
 func TestInvalidFlagsAreRejectedBeforeAnyScenarioRuns(t *testing.T) {
 	for args, want := range map[string]string{
 		"-only room,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "room": "unexpected",
-		"-only compare": "-ssh-chat PROGRAM", "-only generate -ssh-chat x": "-only compare",
+		"-only room -previous x": "need -only", "-nodes 2": "1 or 3", "-rows (": "-rows",
+		"-only generate -ssh-chat x": "-only compare",
 	} {
 		if err := run(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", args, err)

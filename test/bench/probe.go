@@ -75,14 +75,9 @@ func contextSwitches() float64 {
 
 // residentMiB returns the RSS of this process in MiB. It is zero on systems other than Linux.
 func residentMiB() float64 {
-	rss, _ := readResidentMiB(os.Getpid())
-	return rss
-}
-
-func readResidentMiB(pid int) (float64, error) {
 	var size, pages int
-	err := scanFile(fmt.Sprintf("/proc/%d/statm", pid), &size, &pages)
-	return float64(pages*os.Getpagesize()) / mib, err
+	_ = scanFile("/proc/self/statm", &size, &pages)
+	return float64(pages*os.Getpagesize()) / mib
 }
 
 // bytesWritten returns how many bytes this process has caused to be written to a disk. It is zero on systems other than Linux.
@@ -93,13 +88,15 @@ func bytesWritten() (total float64) {
 	return total
 }
 
+// wakeUpsPerSample is the sampling period of /sched/latencies. See gTrackingPeriod in runtime/runtime2.go.
+const wakeUpsPerSample = 8
+
 // goroutineWakeUps estimates how many times this process's goroutines have been scheduled to run.
 func goroutineWakeUps() (total float64) {
-	const sampled = 8 // the runtime samples one in eight wake-ups; see gTrackingPeriod in runtime/runtime2.go
 	s := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(s)
 	for _, n := range s[0].Value.Float64Histogram().Counts {
-		total += sampled * float64(n)
+		total += wakeUpsPerSample * float64(n)
 	}
 	return total
 }

@@ -31,6 +31,9 @@ type processGroup struct {
 	nodes      []*process
 	advertised []string // the SSH address that each node reports to clients; nil for the address on which it listens
 
+	program  string // the file that runs the servers and their admin commands; "" for this benchmark, which contains moniker
+	niceness int    // added to the nice value of that file's servers
+
 	authority []byte // PEM-encoded CA; set only for nodes without SSH
 }
 
@@ -71,6 +74,22 @@ func (g *processGroup) start(role string, args ...string) error {
 	p := &process{name: role + "-" + nodeName(len(g.nodes)), args: append([]string{childArg, role}, args...)}
 	g.nodes = append(g.nodes, p)
 	return p.start()
+}
+
+// startProgram adds a server that runs g.program, and waits until it has printed the text. The server accepts no calls.
+func (g *processGroup) startProgram(ready string, args ...string) (err error) {
+	line := append([]string{g.program}, args...)
+	if g.niceness != 0 {
+		line = append([]string{"nice", "-n", strconv.Itoa(g.niceness)}, line...)
+	}
+	p := &process{name: nodeName(len(g.nodes)), out: make(chan string)}
+	close(p.out)
+	if p.proc, err = rig.Start(rig.Command(append(os.Environ(), traceCollections), line...)); err != nil {
+		return err
+	}
+	g.nodes = append(g.nodes, p)
+	rig.WaitUntilWithInterval(defaultTimeout, 2*time.Millisecond, func() bool { return p.proc.Ended() || p.proc.Out.Has(ready) })
+	return p.proc.AwaitOutput(ready, 0) // its own polling is too coarse to time a start
 }
 
 // callAll sends a command to each process and returns the results.

@@ -30,7 +30,7 @@ type measurement struct {
 type baseline struct {
 	Name string `json:"what"`
 	samples
-	Ratio float64 `json:"ratio"` // moniker's median divided by the baseline's median
+	Ratio float64 `json:"ratio"` // moniker's median divided by the baseline's median, or zero if that is zero
 }
 
 // samples holds one value per run, and their median.
@@ -57,17 +57,24 @@ func (r *report) add(name, unit string, value float64) *measurement {
 // withBaseline records this run's value for the named baseline, and returns the measurement for chaining. A zero
 // value means that the baseline was not measured, and is ignored.
 func (f *measurement) withBaseline(name string, value float64) *measurement {
-	if value == 0 {
-		return f
+	if value != 0 {
+		f.addBaseline(name, value)
 	}
+	return f
+}
+
+// addBaseline records this run's value for the named baseline, even if it is zero.
+func (f *measurement) addBaseline(name string, value float64) {
 	i := slices.IndexFunc(f.Baselines, func(r *baseline) bool { return r.Name == name })
 	if i < 0 {
 		i, f.Baselines = len(f.Baselines), append(f.Baselines, &baseline{Name: name})
 	}
 	r := f.Baselines[i]
 	r.add(value)
-	r.Ratio = f.Median / r.Median
-	return f
+	r.Ratio = 0
+	if r.Median != 0 {
+		r.Ratio = f.Median / r.Median
+	}
 }
 
 func (r *report) print(out io.Writer, asJSON bool) error {
@@ -81,7 +88,11 @@ func (r *report) print(out io.Writer, asJSON bool) error {
 	for _, f := range r.measurements {
 		var baselines []string
 		for _, b := range f.Baselines {
-			baselines = append(baselines, fmt.Sprintf("%s %s (%s)", b.Name, formatRounded(b.Median), formatRounded(b.Ratio)))
+			text := b.Name + " " + formatRounded(b.Median)
+			if b.Median != 0 {
+				text += " (" + formatRounded(b.Ratio) + ")"
+			}
+			baselines = append(baselines, text)
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", f.Part, f.Name, formatRounded(f.Median), f.Unit, strings.Join(baselines, ", "))
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -24,6 +25,9 @@ import (
 // maxVoters is the maximum number of voters in a cluster. Additional nodes join as non-voters.
 const maxVoters = 3
 
+// raisedLinesPerMinute is the rate limit of each user.
+const raisedLinesPerMinute = 60_000
+
 // startMoniker starts a cluster of full moniker servers. If state is nil, the cluster is new and admits any key.
 // Otherwise it is restored from that state. The options are passed to each `moniker serve`.
 func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...string) error {
@@ -32,7 +36,7 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 		allowlist = state.Settings().Get(setting.Allowlist)
 	}
 	for i := range nodes {
-		args := []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
+		args := g.nodeOptions(i)
 		switch {
 		case i > 0:
 			file := filepath.Join(g.dir, "token")
@@ -52,7 +56,7 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 			if err := writeBackup(backup, state); err != nil {
 				return err
 			}
-			if _, err := runCLI(append([]string{"restore", "--from", backup}, args...)...); err != nil {
+			if _, err := g.runCLI(append([]string{"restore", "--from", backup}, args...)...); err != nil {
 				return err
 			}
 		}
@@ -62,7 +66,7 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 		if i == 0 {
 			args = append(args, "--metrics", g.metricsAddr())
 		}
-		if err := g.start("moniker", append(args, options...)...); err != nil {
+		if err := g.serve(append(args, options...)...); err != nil {
 			return err
 		}
 		if err := retry(g.checkAllJoined); err != nil {
@@ -74,7 +78,21 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 		return err
 	}
 	// Raise the limits, because all clients connect from one address and a few of them post all messages.
-	return g.applySettings("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
+	return g.applySettings("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000",
+		fmt.Sprint("rate.lines ", raisedLinesPerMinute), "rate.burst 1000")
+}
+
+// nodeOptions returns the options that give node i its directory, name and addresses.
+func (g *processGroup) nodeOptions(i int) []string {
+	return []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
+}
+
+// serve adds a process that runs `moniker serve` with the options.
+func (g *processGroup) serve(options ...string) error {
+	if g.program == "" {
+		return g.start("moniker", options...)
+	}
+	return g.startProgram(" is ready", append([]string{"serve"}, options...)...)
 }
 
 // startClusterFromState starts a cluster of full moniker servers from a prebuilt state. The users in that state begin
@@ -94,9 +112,17 @@ func runMoniker(args []string) error {
 	return fmt.Errorf("moniker serve %s has ended with exit status %d", strings.Join(args, " "), exit)
 }
 
-// runCLI runs a moniker command in this process and returns its standard output.
-func runCLI(args ...string) ([]byte, error) {
+// runCLI runs a moniker command with the group's program, and returns its standard output.
+func (g *processGroup) runCLI(args ...string) ([]byte, error) {
 	var out, errs bytes.Buffer
+	if g.program != "" {
+		cmd := exec.Command(g.program, args...)
+		cmd.Stdout, cmd.Stderr = &out, &errs
+		if err := cmd.Run(); err != nil {
+			return nil, fmt.Errorf("%s: %w: %s", cmd, err, &errs)
+		}
+		return out.Bytes(), nil
+	}
 	if app.Main(context.Background(), args, cmdio.Streams{In: new(bytes.Buffer), Out: &out, Err: &errs}) != 0 {
 		return nil, fmt.Errorf("moniker %s: %s", strings.Join(args, " "), errs.String())
 	}
@@ -106,7 +132,7 @@ func runCLI(args ...string) ([]byte, error) {
 // runAdmin runs an admin command on the first node, retrying until it succeeds or times out.
 func (g *processGroup) runAdmin(command string) (out []byte, err error) {
 	err = retry(func() error {
-		out, err = runCLI(append([]string{"admin", "--dir", g.dataDir(0)}, strings.Fields(command)...)...)
+		out, err = g.runCLI(append([]string{"admin", "--dir", g.dataDir(0)}, strings.Fields(command)...)...)
 		return err
 	})
 	return out, err
