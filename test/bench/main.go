@@ -1,15 +1,19 @@
 // Command bench measures moniker's performance on this machine. It prints each result next to a baseline from the
 // same run: the raw disk, raw Raft, a bare SSH server or plain SQLite doing the same work.
 //
-//	go run ./test/bench                        run all scenarios except "push" and "compare"
+//	go run ./test/bench                        run all scenarios except "push" and those that compare programs
 //	go run ./test/bench -only crowd,room       run selected scenarios
 //	go run ./test/bench -runs 5 -o json        print the medians of five runs as JSON
 //	go run ./test/bench -only room -profile D  write a CPU profile of each process to directory D
 //	go run ./test/bench -snapshots 10000       print only the table of snapshot costs
 //	go run ./test/bench -only search,start,fill,posts -messages 1000000 -archive D
 //	                                           use a large archive, and retain it in directory D
-//	go run ./test/bench -only compare -ssh-chat PROGRAM
-//	                                           compare one node and three nodes with ssh-chat
+//	go run ./test/bench -runs 5 -only compare -previous PROGRAM -ssh-chat PROGRAM
+//	                                           compare one node and three nodes with another release and with ssh-chat
+//	go run ./test/bench -only compare -nodes 1 -rows '^200 users|capacity'
+//	                                           measure only some loads, on one node
+//	go run ./test/bench -runs 5 -only lone,return,replay,restore -previous PROGRAM
+//	                                           compare lone posts, a returning crowd and starts with another release
 //	go run ./test/bench -only far -rows silent -client PROGRAM
 //	                                           measure one fault with the clients of another moniker program
 //
@@ -86,29 +90,72 @@
 // A silent or frozen node has received SIGSTOP. A host that drops packets is a socket with a full accept queue. A pause
 // holds the data of all proxies, and delivers it at its end, whereas real TCP would wait for its next retransmission.
 //
-// # Comparison with ssh-chat
+// # Comparing programs
 //
-// The scenario "compare" needs Linux. It runs three rooms on one node, on three nodes and on an unmodified ssh-chat,
-// each time with new servers. The rooms have a twentieth, a fifth and all of -users, but at least 10 users, and 25, 100
-// and 25 messages a second. All users have a terminal, and take turns to send a whole line. The rate is lowered if a
-// user would send more than once in 2 s, because ssh-chat rejects a user's fourth line in 3 s. Its users type /quiet
-// at login, because it would otherwise deliver 500,000 join announcements to 1,000 users before the measurement.
+// The scenarios "compare", "lone", "return", "replay" and "restore" run only if -only names them, and all but "lone" need
+// Linux. They run real programs, each with its own settings of the garbage collector. The first program is built from the
+// working directory's module, unless -program names one. The program of -previous is its baseline. The programs take
+// turns on new servers, and each run begins with the next program. A ratio is the ratio of two medians.
 //
-// A delivery is the first appearance of a message on a terminal other than its author's. After the last message, the
-// scenario waits until all deliveries have arrived, or none has arrived for 6 s. The missing deliveries are reported
-// as lost, including the messages of a disconnected user. Delays and CPU per delivery count only those that arrived.
-// On a saturated machine, delays grow with -seconds and the results favor moniker. It then combines messages into one
-// write, whereas ssh-chat always sends several packets per delivery, which also load the clients.
+// The other scenarios run the moniker inside this benchmark, which tunes the garbage collector as moniker does. To compare
+// two releases in those scenarios, run the benchmarks of their checkouts in turn.
 //
-// CPU time and RSS come from /proc, and are summed over the nodes. The CPU time includes the wait for late deliveries.
-// RSS is read after that wait, without a garbage collection, and counts the shared pages of the program once per node.
-// That program is this benchmark, which contains moniker.
-// moniker syncs each message to disk before it delivers the message, whereas ssh-chat writes nothing to disk.
+// # Rooms, and ssh-chat
+//
+// The scenario "compare" runs three rooms on one node and on three, and on an unmodified ssh-chat if -ssh-chat names one.
+// The rooms have a twentieth, a fifth and all of -users, but at least 10 users, and 25, 100 and 25 messages a second. The
+// largest room then continues with 5 messages a second, and with the search for its capacity. All users have a terminal,
+// and take turns to send a whole line. The rate is lowered if a user would send more than once in 2 s, because ssh-chat
+// rejects a user's fourth line in 3 s. Its users type /quiet at login, because it would otherwise deliver 500,000 join
+// announcements to 1,000 users before the measurement. moniker syncs each message to disk before it delivers the message,
+// whereas ssh-chat writes nothing to disk.
+//
+// One user in 16 is a probe, which reads at once and measures the delay. The others read four times a second, so that they
+// leave the cores to the server, as clients on other machines would. "Cores in use" is for the whole machine. Near 100%,
+// the delays measure a backlog and grow with -seconds.
+//
+// A room warms up for 1.5 times -seconds, and each load lasts 5 times -seconds. A delivery is the first appearance of a
+// message on a terminal other than its author's. After the last message, the scenario waits until all deliveries have
+// arrived, or none has arrived for 6 s. The missing deliveries of all users are reported as lost. The CPU time is the
+// total of the nodes, includes that wait, and is divided by the deliveries that arrived. One slow message can decide the
+// p99 of a run, so several runs also report the p99 of all their deliveries together.
+//
+// A node's own memory is its RssAnon, as a mean over the nodes and over a room's first load. The memory of a connection is
+// the growth of all nodes since they were empty, divided by the users. If a node has finished only a few garbage
+// collections during a load, its memory and p99 are not yet steady. Raise -seconds in that case.
+//
+// The capacity is the highest rate with a p99 under 250 ms and no lost delivery, to within a tenth. Each try lasts twice
+// -seconds. The first run doubles the rate and then bisects, and a later run begins at the previous result. The search
+// ends at the rate limit, which for ssh-chat is a line from each user in 2 s. At a high rate, moniker combines messages
+// into one write, and the clients take much of the machine. A server with cores of its own would reach more.
+//
+// # A lone post
+//
+// The scenario "lone" runs a cluster of each program side by side. A bot on the leader and a bot on a follower of each
+// cluster take turns in a random order, with pauses of 10 ms. Each bot posts 100 times for each of -seconds, in a room of
+// its own. A time runs from the request to its answer "done".
+//
+// # A returning crowd
+//
+// The scenario "return" connects -users, and then 5 times as many, to the leader of three nodes, and kills it. All users
+// connect to the other nodes at once, each from another address. After a failure, a user waits about a second and tries
+// the other node. The times run from the kill, and a user is back at the prompt.
+//
+// Real clients have a processor each. If they queued for the processor here, all logins would advance together and end
+// late, whatever the server did. The nodes therefore run with a nice value of 10, so that the clients run first and the
+// queue forms in the nodes. "A client's wait for this process" estimates how long one client's goroutines waited to run.
+// The order of the logins is the nodes' own only if that wait is a small part of the time until half are back.
+//
+// # Replay and restore
+//
+// The scenario "replay" lets up to 100 bots post on a single node, kills it before its first snapshot, and starts it
+// again. The scenario "restore" runs "moniker restore" and starts the node. This release writes the backup, so the previous
+// one must be able to read it. The time until a node is ready includes a random election timeout, and its CPU time does not.
 //
 // # Profiling
 //
-// Read the files of -profile with "go tool pprof -top -cum". To judge a change to a hot path, run this command before
-// and after the change, and compare the outputs with benchstat:
+// Read the files of -profile with "go tool pprof -top -cum". The scenarios that compare programs write no profiles. To
+// judge a change to a hot path, run this command before and after the change, and compare the outputs with benchstat:
 //
 //	go test -run '^$' -bench 'Apply|Snapshot$|FanOut|CachedMessage|IncomingLine$' -count 10 ./fsm ./cluster/... ./sshfront/...
 //
@@ -124,7 +171,10 @@
 //	alerts.go      a person's call during a storm of a bot's calls
 //	rollcall.go    the roll of a call, and the room while scripts wait for it
 //	tap.go         taps of the button in a call's push, until the caller and the roll have them
-//	compare.go     the same rooms on one node, three nodes and ssh-chat (conversation.go)
+//	compare.go     the same rooms on each program (conversation.go, lightconn.go), and their capacity (capacity.go)
+//	lone.go        a single post through the leader and through a follower
+//	return.go      the users of a killed leader return to the other nodes
+//	restart.go     the replay of a log, and the restore of a backup
 //	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
 //	unread.go      users who return to many unread messages
@@ -141,8 +191,8 @@
 //	snapshots.go   writing and reading snapshots
 //
 // The baselines are in baseline_raft.go, baseline_ssh.go and baseline_sqlite.go. process.go runs the child processes,
-// probe.go measures their resource use, and report.go prints the results. ghosts.py is a separate program that
-// measures two other chat servers.
+// probe.go measures their resource use, and report.go prints the results. programs.go lets other programs take turns,
+// and usage.go measures them through /proc. ghosts.py is a separate program that measures two other chat servers.
 package main
 
 import (
@@ -230,7 +280,7 @@ func run(args []string, out io.Writer) error {
 	front := flags.Int("front", 0, "short for -only front -users N")
 	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
-	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere, return and scale 5 times, size and rollcall 10 times, and size, reads and restore 100 times as many names; erasures has 30 erasures for each, and replay 30 messages")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere, return and scale 5 times, size and rollcall 10 times, and size and reads 100 times as many names; for each user, erasures has 30 erasures, replay 30 messages and restore 30 names")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archiveDir, "archive", "", "directory in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profileDir, "profile", "", "directory for a CPU profile of each process in each load")

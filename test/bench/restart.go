@@ -46,7 +46,7 @@ func measureReplay(b *bench) error {
 
 // measureRestore measures `moniker restore` with a large state, and the first start after it.
 func measureRestore(b *bench) error {
-	names := 100 * b.users
+	names := 30 * b.users
 	return b.withGroup(func(files *processGroup) error {
 		backup := filepath.Join(files.dir, "backup")
 		state, err := populatedState(names, 0, 0)
