@@ -17,7 +17,7 @@ require (
 	github.com/hashicorp/raft v1.7.3 // with raft-boltdb v2.3.1 and go-metrics v0.6.1, so avoid go get -u; v1.8.0 has nothing that moniker needs
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
 	github.com/klauspost/compress v1.21.1
-	github.com/kyokomi/emoji/v2 v2.2.15
+	github.com/kyokomi/emoji/v2 v2.2.18
 	github.com/pires/go-proxyproto v0.16.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/rivo/uniseg v0.4.7
