@@ -12,6 +12,7 @@ import (
 
 const (
 	largeRoom        = "#r0"
+	largeRoomRate    = 25          // lines a second while the large room talks
 	shortGracePeriod = time.Second // value of lease.grace while grace period expiry is measured
 
 	keepalivePeriod = 3 * time.Second // the default of keepalive.interval
@@ -132,14 +133,17 @@ func (h *largeRoomBench) measureIdleCost(duration time.Duration) nodeCost {
 	return nodeCost{all.cpu / took, all.wakeUps / took}
 }
 
-// measureChurn disconnects a quarter of the users and lets their grace periods expire. The same number of new users
-// then log in, join the room and quit.
+// measureChurn lets a quarter of the users talk, disconnects them and lets their grace periods expire. The same number
+// of new users then log in, join the room and quit.
 func (h *largeRoomBench) measureChurn(gone *clientPool, idle nodeCost) {
 	newcomers, first := newClientPool(), h.size+h.quarter
 	defer newcomers.disconnect()
 	h.bystanders = &process{name: "others", args: append([]string{childArg, "others", fmt.Sprint(first)}, h.clientAddrs()[:2]...)}
 	defer h.bystanders.stop(syscall.SIGKILL)
 	h.runUnlessFailed(h.bystanders.start)
+	h.measureDisruption("talk", fmt.Sprintf("%d terminals get %d lines a second", h.size, largeRoomRate), idle, func() error {
+		return takeTurnsTalking(gone.keyboards, 5*h.duration)
+	})
 	h.runUnlessFailed(func() error { return h.applySettings(fmt.Sprint("lease.grace ", shortGracePeriod)) })
 	h.measureDisruption("graces", fmt.Sprintf("the graces of %d of %d users in a room end", h.quarter, h.size), idle, func() error {
 		err := h.endSessionsAndWait(gone.disconnect)
@@ -169,6 +173,18 @@ func (h *largeRoomBench) measureChurn(gone *clientPool, idle nodeCost) {
 			}
 		})
 	})
+}
+
+// takeTurnsTalking types largeRoomRate lines a second, each at the next keyboard.
+func takeTurnsTalking(keyboards []io.Writer, duration time.Duration) error {
+	turns := time.Tick(time.Second / largeRoomRate)
+	for i, began := 0, time.Now(); time.Since(began) < duration; i++ {
+		<-turns
+		if _, err := fmt.Fprintf(keyboards[i%len(keyboards)], "this is line %d for the whole room\r", i); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // endSessionsAndWait runs a callback that ends a quarter of the room's sessions, and waits until the first node's

@@ -175,7 +175,7 @@
 //	lone.go        a single post through the leader and through a follower
 //	return.go      the users of a killed leader return to the other nodes
 //	restart.go     the replay of a log, and the restore of a backup
-//	largeroom.go   many users in one room: a quarter leaves or arrives, or one user acts in another room
+//	largeroom.go   many users in one room: a quarter talks, leaves or arrives, or one user acts in another room
 //	loginburst.go  more simultaneous logins than the limits allow
 //	unread.go      users who return to many unread messages
 //	chat.go        moniker chat when its node is killed
