@@ -28,7 +28,7 @@ func TestBackupFromEachReleaseCanBeRestored(t *testing.T) {
 		skipOlderReleaseUnlessLong(t, r)
 		push := pushServerOfRecordedTopics(t, r)
 		n := restoreClusterWithPush(t, program, r.dataPath("backup"), push)
-		checkRaised(t, n)
+		checkLevel(t, max(r.level, fsm.Oldest), n)
 		old := t.TempDir()
 		unpackDataDir(t, r.dataPath("n1.tar.gz"), old)
 		if !bytes.Equal(readHostKey(t, n.Dir).Marshal(), readHostKey(t, old).Marshal()) {

@@ -149,6 +149,7 @@ func (b *botTranscript) recordLine(step string, line map[string]any) {
 	for pattern, placeholder := range map[string]string{
 		`"\d+-\d+"`: `"EVENT"`, `"\d{4}-\d\d-\d\dT[\d:.]+Z"`: `"TIME"`,
 		`"(wait_ms|expires_in_ms|time_us|last_us)":\d+`: `"$1":"NUMBER"`,
+		`"session":"[^"]+"`:                             `"session":"SESSION"`,
 	} {
 		text = regexp.MustCompile(pattern).ReplaceAllString(text, placeholder)
 	}

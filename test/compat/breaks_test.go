@@ -15,20 +15,7 @@ type intendedBreak struct {
 }
 
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
-func intendedBreaks() []intendedBreak {
-	const heir = "`heir`"
-	const removedKey = "lists a key that was removed"
-	return []intendedBreak{
-		{"calls.txt", "ssh HOST send --call pager too soon", "no interval between calls"},
-		{"calls.txt", "the principal returns: moniker admin team sync $file -o json", removedKey},
-		{"calls.txt", "the principal returns: moniker admin team sync $file --confirm cora -o json", removedKey},
-		{"goclient.txt", "client.Place.Heir", "`Place.Heir`"},
-		{"requests.txt", `08 {"do":"rooms"}`, heir},
-		{"requests.txt", `09 {"do":"rooms","room":"#ops"}`, heir},
-		{"requests.txt", `10 {"do":"rooms","joined":true}`, heir},
-		{"requests.txt", `83 {"do":"rooms","room":"#team"}`, heir},
-	}
-}
+func intendedBreaks() []intendedBreak { return nil }
 
 // compareWithIntent returns a message for each broken entry of a listing that is no intended break, and for each
 // intended break whose entry is not broken. broken is a result of findIncompatibilities.

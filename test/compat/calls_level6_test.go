@@ -21,12 +21,12 @@ func (c *callRecorder) recordLevel6Calls() {
 	c.callSSHAdmin("nick release", "yves")
 }
 
-// recordRoomCalls records @all and its synonyms. A room takes one call a minute, so the later ones count as @here.
+// recordRoomCalls records @all and its synonyms.
 func (c *callRecorder) recordRoomCalls() {
 	c.sendLines("yara", "/join #outage")
 	c.callSSH("join", "outage")
 	c.callSSH("send", "--json outage @all the database is down")
-	c.callSSH("send", "outage @all too soon")
+	c.callSSH("send", "outage @all a second call")
 	c.sendLines("alice", "/join #outage", "@everyone again", "@channel again", "@room again", "@所有人 again")
 	c.callSSH("history", "--json outage")
 	c.callSSH("tail", "--json -n 10 outage")

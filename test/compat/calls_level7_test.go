@@ -7,7 +7,7 @@ func (c *callRecorder) recordLevel7Calls() {
 	c.callSSH("join", "pager")
 	c.callSSH("send", "pager a log with @all in it").Want(c.t, 1)
 	c.callSSH("send", "--call --json pager the disk is full").Want(c.t, 0, `"call":true`)
-	c.callSSH("send", "--call pager too soon")
+	c.callSSH("send", "--call pager a second call")
 	c.callLocalAdmin("card", "").Want(c.t, 0)
 	c.callLocalAdmin("team list", "--file").Want(c.t, 0)
 	c.id = writeTeamFile(c.t, "alice")

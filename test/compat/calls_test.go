@@ -59,6 +59,7 @@ func probeInterface(t *testing.T) map[string]listing {
 	c.callLocalAdmin("status", "--check")
 	c.callLocalAdmin("status", "--strict")
 	c.recordHTTPStatuses()
+	c.recordLevel8Calls()
 	c.n1.Stop(t, syscall.SIGTERM)
 	c.callLocalAdmin("status", "")
 	c.callLocalAdmin("status", "--check")

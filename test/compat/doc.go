@@ -46,6 +46,9 @@
 // From 0.8.0 on, members have called each other, one has kept their push topic through a lockout, and each log entry
 // has a checksum. record_level7_test.go generates that data. No key is retired, because a sync revokes it at once.
 //
+// From 0.9.0 on, a room was called twice in a row, and members have tapped the buttons of calls. record_level8_test.go
+// generates that data. n2 has saved --push-text, and the single server has saved `--push off`.
+//
 // The data contains the nodes' addresses, so tests take turns with each release's nodes. From 0.6.0 on, these are fixed
 // ports of 127.0.0.1, which must be free. The nodes of older releases need the loopback addresses 127.77.0.0/16.
 //
@@ -77,7 +80,9 @@
 // indexes of current nodes.
 //
 // The tests in upgrade_calls_test.go run the release's drill, webhook and upgrade script beside current nodes, also while
-// ntfy is down. They check which node of a mixed cluster pushes, and that `admin upgrade` ends the interval between calls.
+// ntfy is down. They check that nodes of both releases push for each other, and that a button outlasts the upgrade. A
+// cluster that 0.8.0 has created stays at level 7, so only `admin upgrade` brings the button and ends the interval
+// between calls.
 //
 // The tests in upgrade_access_test.go upgrade, roll back and raise a team with the retired and misfiled keys of 0.7.0,
 // a cluster with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every
@@ -127,7 +132,8 @@
 //  5. Compare the listings with those of the release before, because an entry that was corrected there may need the
 //     same correction. Then delete the interface/ of that release.
 //
-// If the release has a new feature level, a test then fails until fsm.Oldest is that level.
+// Leave out of the listings what the release's changelog announces as ending. fsm.Oldest need not follow the release's
+// feature level.
 //
 //	go test ./test/compat -run 'TestInterfaceIsCompatible|TestRecordedDataGives' -record NAME
 package compat

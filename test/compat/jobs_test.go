@@ -253,7 +253,8 @@ func (s *jobs) backUp(j *job, dir string) error {
 	return nil
 }
 
-// monitor succeeds if the next node reports a healthy cluster. The JSON must agree with the exit status.
+// monitor succeeds if the next node reports a healthy cluster. The JSON must agree with the exit status. No backup
+// or push fails, so only its nodes can degrade the cluster.
 func (s *jobs) monitor(j *job) error {
 	n := j.nextNode()
 	r := s.runOn(n, "admin", "--dir", n.Dir, "status", "--strict", "-o", "json")
@@ -262,13 +263,13 @@ func (s *jobs) monitor(j *job) error {
 	}
 	var status struct {
 		Quorum, Degraded bool
-		OnlyBackupsFail  bool `json:"only_backups_fail"`
+		NodesHealthy     bool `json:"nodes_healthy"`
 		Leader           string
 		Level            uint64 `json:"feature_level"`
 		Nodes            []struct{ Name string }
 	}
 	err := json.Unmarshal([]byte(r.Out), &status)
-	valid := err == nil && status.Quorum && !status.OnlyBackupsFail && len(status.Nodes) == len(s.nodes) && status.Level >= previousRelease().level
+	valid := err == nil && status.Quorum && status.NodesHealthy != status.Degraded && len(status.Nodes) == len(s.nodes) && status.Level >= previousRelease().level
 	switch {
 	case valid && r.Exit == exitDegraded && status.Degraded:
 		return errPostponed

@@ -23,7 +23,7 @@ func TestRecordedDataHasCallsAndRetiredAndMovedKeys(t *testing.T) {
 			t.Run(source+" "+prefix, func(t *testing.T) {
 				checkLevel6Keys(t, r, s, prefix)
 				checkLevel6Topics(t, r, s, prefix)
-				checkLevel6Calls(t, s, prefix)
+				checkLevel6Calls(t, r, s, prefix)
 			})
 		}
 		states := readRecordedStates(t, r)
@@ -78,13 +78,21 @@ func checkLevel6Topics(t *testing.T, r release, s *fsm.State, prefix string) {
 	}
 }
 
-func checkLevel6Calls(t *testing.T, s *fsm.State, prefix string) {
+// hereText returns the recorded message that is an @here but no call. Below level 8, a second call counted as an @here.
+func (r release) hereText() string {
+	if r.level < 8 {
+		return "@all too soon"
+	}
+	return "@here no call"
+}
+
+func checkLevel6Calls(t *testing.T, r release, s *fsm.State, prefix string) {
 	name := "#" + prefix + "-calls"
 	var got []string
 	for _, m := range s.History().Last(name, 10) {
 		got = append(got, fmt.Sprintf("%s: here %t, call %t", m.Text, m.Here, m.Call))
 	}
-	want := []string{"@all a call: here true, call true", "@all too soon: here true, call false", "a call of a bot: here true, call true"}
+	want := []string{"@all a call: here true, call true", r.hereText() + ": here true, call false", "a call of a bot: here true, call true"}
 	if !slices.Equal(got, want) {
 		t.Errorf("%s has %q, want %q", name, got, want)
 	}
@@ -121,11 +129,11 @@ func checkRecordedKeyChanges(t *testing.T, rel release, n *node) {
 }
 
 // checkRecordedCalls checks that the recorded calls mention a member who was offline, and that the @here does not.
-func checkRecordedCalls(t *testing.T, n *node) {
+func checkRecordedCalls(t *testing.T, rel release, n *node) {
 	t.Helper()
 	for _, prefix := range []string{"early", "late"} {
 		r := sshExec(t, n.SSH, prefix+"-taker", "mentions --after 1-1").Want(t, 0, "@all a call", "a call of a bot")
-		if strings.Contains(r.Out, "too soon") {
+		if strings.Contains(r.Out, rel.hereText()) {
 			t.Errorf("an @here mentions a member who was offline: %s", r)
 		}
 	}

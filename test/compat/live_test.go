@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/fsm"
 	"moniker/test/support/long"
 )
 
@@ -19,7 +20,7 @@ func TestNodesRunOnDataFromEarlierReleases(t *testing.T) {
 	forEachRelease(t, releases(), func(t *testing.T, r release) {
 		skipOlderReleaseUnlessLong(t, r)
 		nodes := startNodesFromRecordedData(t, r, program)
-		checkRaised(t, nodes...)
+		checkLevel(t, max(r.level, fsm.Oldest), nodes...)
 		checkRecordedUserData(t, r, nodes...)
 		if r.level < 3 {
 			return
@@ -96,7 +97,7 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	}
 	if rel.level >= 6 {
 		checkRecordedKeyChanges(t, rel, nodes[0])
-		checkRecordedCalls(t, nodes[1])
+		checkRecordedCalls(t, rel, nodes[1])
 		checkRecordedExposedTopics(t, rel, nodes[2])
 		checkRecordedHeldDrafts(t, nodes[0])
 	}
@@ -105,6 +106,9 @@ func checkRecordedUserData(t *testing.T, rel release, nodes ...*node) {
 	}
 	if rel.level >= 7 {
 		checkRecordedDirectCalls(t, rel, nodes[2])
+	}
+	if rel.level >= 8 {
+		checkRecordedTaps(t, nodes[0])
 	}
 }
 

@@ -249,13 +249,17 @@ func (c *oldCluster) checkSettings(t *testing.T, n *node) {
 	}
 }
 
-// checkRaised checks that nodes that serve are at the oldest level that serves. A higher level would prevent a rollback
-// to the previous release.
+// checkRaised checks that nodes that serve are at the oldest level that serves. Only `admin upgrade` may go higher.
 func checkRaised(t *testing.T, nodes ...*node) {
 	t.Helper()
+	checkLevel(t, fsm.Oldest, nodes...)
+}
+
+func checkLevel(t *testing.T, want uint64, nodes ...*node) {
+	t.Helper()
 	for _, n := range nodes {
-		if level := featureLevel(t, n); level != fsm.Oldest {
-			t.Errorf("%s is at feature level %d, want %d", n.Name, level, fsm.Oldest)
+		if level := featureLevel(t, n); level != want {
+			t.Fatalf("%s is at feature level %d, want %d", n.Name, level, want)
 		}
 	}
 }

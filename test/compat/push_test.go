@@ -106,6 +106,16 @@ func (p *pushServer) await(t *testing.T, topic string) pushRequest {
 	return all[len(all)-1]
 }
 
+// awaitButton waits until a topic has received a push, and returns the button of the last one.
+func (p *pushServer) awaitButton(t *testing.T, topic string) pushButton {
+	t.Helper()
+	push := p.await(t, topic)
+	if len(push.Actions) != 1 || push.Actions[0].Label != "I am coming" {
+		t.Fatalf("want a call with the button, and the topic %s has got %+v", topic, push)
+	}
+	return push.Actions[0]
+}
+
 // received returns the pushes that a topic has received, the oldest first.
 func (p *pushServer) received(topic string) []pushRequest {
 	p.mu.Lock()

@@ -17,17 +17,8 @@ func newClusterBelowItsRelease(t *testing.T, upgraded int) *oldCluster {
 		n.AwaitReady(t)
 	}
 	c.users.awaitProgress(t)
-	checkLevel6(t, c.nodes...)
+	checkLevel(t, 6, c.nodes...)
 	return c
-}
-
-func checkLevel6(t *testing.T, nodes ...*node) {
-	t.Helper()
-	for _, n := range nodes {
-		if level := featureLevel(t, n); level != 6 {
-			t.Fatalf("%s is at feature level %d, want 6", n.Name, level)
-		}
-	}
 }
 
 // The operator has turned /forget on, which the raise must respect.
@@ -85,7 +76,7 @@ func TestClusterAtLevel6WaitsForMemberWithoutLevel7(t *testing.T) {
 	c.takeOver(t, n1)
 	n1.awaitClosedFor(t, n3)
 	c.users.awaitProgress(t) // n2 still serves.
-	checkLevel6(t, n2)
+	checkLevel(t, 6, n2)
 
 	n2.Stop(t, syscall.SIGTERM)
 	c.takeOver(t, n2)
@@ -116,7 +107,7 @@ func TestRecordedDataAtLevel6OpensAfterLaterReleaseHasRunIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes := startNodesFromRecordedData(t, r, buildRelease(t, releaseNamed("0.8.0")))
-			checkLevel6(t, nodes...)
+			checkLevel(t, 6, nodes...)
 			takeOver(t, nodes)
 			checkRaised(t, nodes...)
 			checkRecordedUserData(t, r, nodes...)

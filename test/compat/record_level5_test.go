@@ -66,7 +66,7 @@ func (d clusterDriver) identityOf(user string) string {
 
 // recordInheritedKeys records a single server that 0.3.0 has bootstrapped and the release has upgraded. The three
 // recorded nodes can have no inherited keys, because the release itself has bootstrapped them. The keys of heir are
-// inherited, and the operator lists heir-listed again.
+// inherited, and the operator lists heir-listed again. Push is turned off.
 func recordInheritedKeys(t *testing.T, rel release) {
 	n := newNode(t, t.TempDir(), "n1")
 	n.metrics = ""
@@ -79,6 +79,7 @@ func recordInheritedKeys(t *testing.T, rel release) {
 		d.runLocalAdmin(os.Expand(command, fingerprint))
 	}
 	n.Stop(t, syscall.SIGTERM)
+	n.env = []string{"MONIKER_PUSH=off"}
 	n.start(t, buildRelease(t, rel))
 	n.RetryAdmin(t, "upgrade")
 	d.runLocalAdmin("allow add " + fingerprint("heir-listed"))

@@ -55,12 +55,12 @@ func (d clusterDriver) createLevel6Data(prefix string, team []string, accounts l
 }
 
 // createCalls calls a room as a person and as a bot, while its member taker is offline. The person edits their call,
-// and calls again too soon, which counts as @here.
+// and then writes an @here.
 func (d clusterDriver) createCalls(prefix string) {
 	room := "#" + prefix + "-calls"
 	d.sendLines(prefix+"-taker", "/join "+room)
 	awaitOffline(d.t, d.n1, prefix+"-taker")
-	d.sendLines("frank", "/join "+room, "@all a cal", "/edit @all a call", "@all too soon")
+	d.sendLines("frank", "/join "+room, "@all a cal", "/edit @all a call", "@here no call")
 	pager := connectBot(d.t, d.n1, prefix+"-pager")
 	defer pager.close()
 	pager.request(`{"do":"hello","version":1}`)

@@ -27,7 +27,7 @@ func recordData(t *testing.T, rel release) {
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	peers, push := "--peers="+peersFlagValue(nodes), "--push="+n1.push.url
 	n1.launch(t, released, peers, push)
-	n2.launch(t, released, peers, push, "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
+	n2.launch(t, released, peers, push, "--push-text", "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
 	n3.launch(t, released, peers, push, "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
 	for _, n := range nodes {
 		n.awaitServing(t)
@@ -47,6 +47,7 @@ func recordData(t *testing.T, rel release) {
 	team = r.createLevel6Data("early", team, accounts)
 	team = r.createRollCall("early", team)
 	team = r.createLevel7Data("early", team, accounts)
+	team = r.createLevel8Data("early", team)
 	r.runLocalAdmin("ca rotate")
 	r.forceSnapshots(nodes)
 	r.scrubErasedText(nodes)
@@ -61,7 +62,8 @@ func recordData(t *testing.T, rel release) {
 	team = r.createLevel5Data("late", team)
 	team = r.createLevel6Data("late", team, accounts)
 	team = r.createRollCall("late", team)
-	r.createLevel7Data("late", team, accounts)
+	team = r.createLevel7Data("late", team, accounts)
+	r.createLevel8Data("late", team)
 	r.restrictAccess()
 	r.runLocalAdmin("token secret permit early")
 	r.runLocalAdmin("hostkey rotate")

@@ -30,6 +30,7 @@ func releases() []release {
 		{"0.6.0", "68fb45b7", 6, "127.0.0.1:76%d%d", "ea1ddc7a6ba64fcc3c1f3cd28e047e23e95412a4a778432628d84c8f77d5546c"},
 		{"0.7.0", "77f3956d", 6, "127.0.0.1:77%d%d", "ff91fa392f55ef34e11e55a335a40543468c4da05f345a053b8a784c84790606"},
 		{"0.8.0", "85378f92", 7, "127.0.0.1:78%d%d", "c7a35ea9961e8a233f0a9fe02868a1c774cc04c62f4060ebbc821174a6636d76"},
+		{"0.9.0", "f2bd73a8", 8, "127.0.0.1:79%d%d", "74c954f68db46908b8a04c0172b0dce638cc6afca1ee197519d878fca05d5767"},
 	}
 }
 
@@ -45,8 +46,9 @@ func releaseNamed(name string) release { return releasesSince(name)[0] }
 // previousRelease returns the newest published release. The current code runs beside no other, and keeps its interface.
 func previousRelease() release { return releases()[len(releases())-1] }
 
-func TestOldestLevelThatServesIsThatOfPreviousRelease(t *testing.T) {
-	if r := previousRelease(); r.level != fsm.Oldest {
+// A higher fsm.Oldest would raise a cluster to a level that the previous release cannot run.
+func TestPreviousReleaseKnowsOldestLevelThatServes(t *testing.T) {
+	if r := previousRelease(); r.level < fsm.Oldest {
 		t.Errorf("%s has feature level %d, and fsm.Oldest is %d", r.name, r.level, fsm.Oldest)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // recordRemainingBotRequests records the bot requests that recordBotTranscript omits, and the events of feature levels
-// 3 to 7. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
+// 3 to 8. Its argument is the transcript from recordBotTranscript. The test fails if the node supports a request that
 // appears in neither transcript.
 func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	t.Helper()
@@ -46,6 +46,7 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordLevel5Requests(n)
 	c.recordLevel6Requests(n)
 	c.recordLevel7Requests(n)
+	c.recordLevel8Requests(n)
 
 	sent := fmt.Sprint(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(c.lines)))
 	for _, request := range hello["requests"].([]any) {
@@ -166,7 +167,7 @@ func (b *botTranscript) recordLevel6Requests(n *node) {
 	b.bot.request(`{"do":"join","room":"#outage"}`)
 	b.recordRequest(`{"do":"say","room":"#outage","text":"a log with @all in it","verbatim":true}`, "message")
 	b.recordRequest(`{"do":"say","room":"#outage","text":"the database is down","call":true}`, "message")
-	b.recordRequest(`{"do":"say","room":"#outage","text":"too soon","call":true}`, "message")
+	b.recordRequest(`{"do":"say","room":"#outage","text":"a second call","call":true}`, "message")
 	b.recordRequest(`{"do":"say","to":"judy","text":"a direct message","call":true}`, "message")
 	r.sendLines("judy", "/join #outage", "@all I am on it")
 	b.recordEvents("judy calls", "message")
@@ -192,6 +193,19 @@ func (b *botTranscript) recordLevel7Requests(n *node) {
 	r.sendLines("lena", "/call kim I am on it")
 	b.recordEvents("lena calls kim", "message")
 	b.recordRequest(`{"do":"history","to":"lena"}`)
+}
+
+// recordLevel8Requests records a text whose call word calls nobody, and a bot that replaces its earlier session.
+func (b *botTranscript) recordLevel8Requests(n *node) {
+	t := b.bot.t
+	clusterDriver{t, n}.runLocalAdmin("team sync --yes " + writeTeamFile(t, "mia"))
+	b.bot = connectBot(t, n, "mia")
+	session := b.bot.request(`{"do":"hello","version":1,"replaces":""}`)["session"]
+	b.bot.request(`{"do":"join","room":"#late"}`)
+	b.recordRequest(`{"do":"say","room":"#late","text":"a late @all"}`, "message")
+	b.bot = connectBot(t, n, "mia")
+	const hello = `{"do":"hello","version":1,"replaces":"SESSION"}`
+	b.recordLine(hello, b.bot.request(strings.ReplaceAll(hello, "SESSION", fmt.Sprint(session))))
 }
 
 // recordModerationRequests records the requests of a room operator.

@@ -19,7 +19,7 @@ func TestPreviousReleaseOpensDataOfCurrentNodes(t *testing.T) {
 	n1 := nodes[0]
 	n1.startOpen(t, released) // The cluster gets the release's feature level.
 	n1.shutDown(t)
-	n1.env = []string{"MONIKER_PUSH=off", "MONIKER_PUSH_TEXT=true"} // The release does not know the fields in which these are saved.
+	n1.env = []string{"MONIKER_PUSH=off", "MONIKER_PUSH_TEXT=true"} // The release reads the saved options.
 	n1.start(t, program)
 	for _, n := range nodes[1:] {
 		n.join(t, program, n1)

@@ -279,7 +279,6 @@ func (a *accessTrial) createInheritedKeys() {
 	}
 	n.Stop(t, syscall.SIGTERM)
 	n.start(t, a.released)
-	n.RetryAdmin(t, "upgrade")
 	for _, other := range a.nodes[1:] {
 		other.join(t, a.released, n)
 	}

@@ -28,15 +28,20 @@ func pushTokenOf(n *node) string { return "tk_" + n.Name }
 
 func authorizationOf(n *node) string { return "Bearer " + pushTokenOf(n) }
 
-// startTeamWithPush starts all nodes with the previous release. The team also gets the further users.
-func startTeamWithPush(t *testing.T, ntfyURL string, further ...string) teamWithPush {
+// startTeamWithPush starts all nodes with the previous release. The cluster has the feature level of the release that
+// has created it. The team also gets the further users.
+func startTeamWithPush(t *testing.T, creator release, ntfyURL string, further ...string) teamWithPush {
 	c, base := teamWithPush{t: t, topics: map[string]string{}}, t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := newNode(t, base, name)
 		n.env = []string{"MONIKER_PUSH=" + ntfyURL, "MONIKER_PUSH_TOKEN=" + pushTokenOf(n)}
 		c.nodes = append(c.nodes, n)
 	}
-	bootstrapCluster(t, buildPreviousRelease(t), c.nodes)
+	bootstrapCluster(t, buildRelease(t, creator), c.nodes)
+	if creator != previousRelease() {
+		stopAll(t, c.nodes)
+		startAll(t, buildPreviousRelease(t), c.nodes)
+	}
 	d := clusterDriver{t, c.nodes[0]}
 	withPush := append([]string{"alice", "bob", "drill"}, further...)
 	d.runLocalAdmin("team sync --yes " + writeTeamFile(t, append(withPush, "alerts")...))
@@ -127,13 +132,15 @@ func (c teamWithPush) countCalls(user string) (calls int) {
 // holdReleasedDrill runs the drill.sh of the previous release's package with OpenSSH, and lets alice and bob answer.
 func (c teamWithPush) holdReleasedDrill() rig.Result {
 	t := c.t
-	const ssh = `ssh() { command ssh -F none -o IdentitiesOnly=yes -i "$KEYS/id_ed25519" -o UserKnownHostsFile="$KEYS/known_hosts" "$@"; }` + "\n"
+	const ssh = `ssh() { command ssh -F none -o IdentitiesOnly=yes -o UserKnownHostsFile="$HOME/.ssh/known_hosts" "$@"; }` + "\n"
 	args := []string{"-c", ssh + readReleasedFile(t, previousRelease(), "cmd/moniker/package/drill.sh"), "drill.sh"}
 	for _, n := range c.nodes {
 		args = append(args, "ssh://"+n.SSH)
 	}
 	before := c.countCalls("drill")
-	drill := startProcess(t, "sh", []string{"KEYS=" + filepath.Join(createClientHome(t, "drill", c.nodes), ".ssh")}, args...)
+	home := createClientHome(t, "drill", c.nodes)
+	must(t, os.Rename(filepath.Join(home, ".ssh", "id_ed25519"), filepath.Join(home, ".ssh", "drill")))
+	drill := startProcess(t, "sh", []string{"HOME=" + home}, args...)
 	rig.Eventually(t, waitTimeout, "the drill calls", func() bool { return drill.Ended() || c.countCalls("drill") > before })
 	for _, user := range []string{"alice", "bob"} {
 		clusterDriver{t, c.nodes[0]}.sendLines(user, "here")
@@ -152,7 +159,7 @@ func (c teamWithPush) checkWebhookCalls(webhook, text string) {
 	rig.Eventually(c.t, waitTimeout, "the alert calls", func() bool { return c.countCalls("alerts") == before+1 })
 }
 
-// The scripts run while one node is upgraded, and again when all are and the feature level is raised.
+// The scripts run while one node is upgraded, and again when all are and `admin upgrade` has run.
 func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "ssh", "jq")
@@ -160,7 +167,7 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 	t.Run("ntfy is up", func(t *testing.T) {
 		t.Parallel()
 		ntfy := startPushServer(t, ports.FreeAddr(t))
-		c := startTeamWithPush(t, ntfy.url)
+		c := startTeamWithPush(t, previousRelease(), ntfy.url)
 		c.upgradeWithReleasedScripts(func() {
 			c.holdReleasedDrill().Want(t, 0, "2 of 2 have answered")
 		})
@@ -170,7 +177,7 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 	})
 	t.Run("ntfy is down", func(t *testing.T) {
 		t.Parallel()
-		c := startTeamWithPush(t, "http://"+ports.FreeAddr(t))
+		c := startTeamWithPush(t, previousRelease(), "http://"+ports.FreeAddr(t))
 		c.upgradeWithReleasedScripts(func() {
 			drill := c.holdReleasedDrill().Want(t, 1)
 			if strings.Count(drill.Out, "the push test failed") != len(c.nodes) || !strings.Contains(drill.Out, "2 of 2 have answered") {
@@ -184,7 +191,6 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 // upgradeWithReleasedScripts upgrades the cluster in two phases. Each runs the webhook, checkDrill and the upgrade script.
 func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
 	t, first := c.t, c.nodes[0]
-	first.RetryAdmin(t, "setting", "set", "here.interval", "0") // At level 7, the webhook's call would block the drill's.
 	webhook := startWebhook(t, buildPreviousRelease(t), c.nodes...)
 	checkScripts := func(phase string) {
 		t.Log(phase)
@@ -199,80 +205,109 @@ func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
 		c.restartWithCurrentBinary(n)
 	}
 	first.RetryAdmin(t, "upgrade")
-	checkScripts("the feature level is raised")
+	checkScripts("all nodes are upgraded")
 }
 
-// The previous release pushes while it leads, and never stands in. Each call rings another user, because a phone gets only
-// one call a minute.
-func TestCallsRingBesidePreviousReleaseAndGetButtonAfterAdminUpgrade(t *testing.T) {
+// awaitCallFrom waits until a user's phone rings, and checks that only the given node has pushed.
+func (c teamWithPush) awaitCallFrom(ntfy *pushServer, n *node, user string) pushRequest {
+	c.t.Helper()
+	last := ntfy.await(c.t, c.topics[user])
+	for _, push := range ntfy.received(c.topics[user]) {
+		if push.authorization != authorizationOf(n) || push.Priority != callPriority {
+			c.t.Errorf("want only a call from %s, and %s has got %+v", n.Name, user, push)
+		}
+	}
+	return last
+}
+
+// Each call rings another user, because a phone gets only one call a minute.
+func TestNodesOfBothReleasesStandInForEachOther(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "jq")
 	t.Parallel()
 	ntfy := startPushServer(t, ports.FreeAddr(t))
-	c := startTeamWithPush(t, ntfy.url, "carol", "dave")
+	c := startTeamWithPush(t, previousRelease(), ntfy.url)
 	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
-	checkPushedOnlyBy := func(n *node, user string) {
-		t.Helper()
-		ntfy.await(t, c.topics[user])
-		for _, push := range ntfy.received(c.topics[user]) {
-			if push.authorization != authorizationOf(n) || push.Priority != callPriority || len(push.Actions) > 0 {
-				t.Errorf("want only a call without a button from %s, and %s has got %+v", n.Name, user, push)
-			}
-		}
-	}
-
+	n2.env = []string{"MONIKER_PUSH=off"} // Only n1 and n3 can push.
+	c.restartWithCurrentBinary(n2)
 	c.restartWithCurrentBinary(n3)
-	makeLeader(t, n1)
-	clusterDriver{t, n3}.mustExec("alice", "send --call @bob the release leads")
-	checkPushedOnlyBy(n1, "bob")
-	if got := n3.RetryAdmin(t, "status", "--strict"); strings.Contains(got, "stands in") {
-		t.Errorf("a node stands in for the release:\n%s", got)
+	for _, step := range []struct {
+		leader, standIn *node
+		caller, called  string
+	}{{n1, n3, "alice", "bob"}, {n3, n1, "bob", "alice"}} {
+		ntfy.cutOff.Store(authorizationOf(step.leader), true)
+		makeLeader(t, step.leader)
+		clusterDriver{t, n2}.mustExec(step.caller, "send --call @"+step.called+" the leader cannot push")
+		step.leader.awaitStatus(t, step.standIn.Name+" stands in for the leader")
+		c.awaitCallFrom(ntfy, step.standIn, step.called)
+		ntfy.cutOff.Delete(authorizationOf(step.leader))
+		step.leader.shutDown(t) // A node that starts tests its pushes at once.
+		step.leader.start(t, step.leader.Program)
+		step.leader.RetryAdmin(t, "status", "--strict")
 	}
+}
 
-	ntfy.cutOff.Store(authorizationOf(n3), true)
-	makeLeader(t, n3)
-	clusterDriver{t, n1}.mustExec("bob", "send --call @alice the leader cannot push")
-	n3.awaitStatus(t, "No phone rings")
+func TestButtonOfPreviousReleaseWorksAfterUpgrade(t *testing.T) {
+	requireReleaseBinaries(t)
+	rig.RequireTools(t, "jq")
+	t.Parallel()
+	ntfy := startPushServer(t, ports.FreeAddr(t))
+	c := startTeamWithPush(t, previousRelease(), ntfy.url)
+	n1 := c.nodes[0]
+	ntfy.awaitTestPost(t, pushTokenOf(n1))
+	makeLeader(t, n1)
+	clusterDriver{t, n1}.mustExec("alice", "send --call lobby before the upgrade")
+	button := ntfy.awaitButton(t, c.topics["bob"])
+	for _, n := range c.nodes {
+		c.restartWithCurrentBinary(n)
+	}
+	c.checkTapAnswersCall(button, "bob")
+}
 
+// The cluster is at feature level 7, and one node still runs the previous release.
+func TestCallsGetButtonOnlyAfterAdminUpgrade(t *testing.T) {
+	requireReleaseBinaries(t)
+	rig.RequireTools(t, "jq")
+	t.Parallel()
+	ntfy := startPushServer(t, ports.FreeAddr(t))
+	c := startTeamWithPush(t, releaseNamed("0.8.0"), ntfy.url, "carol")
+	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
 	n2.env = append(n2.env, "MONIKER_PUSH_TEXT=true")
 	c.restartWithCurrentBinary(n2)
-	makeLeader(t, n3)
-	n3.awaitStatus(t, "n2 stands in for the leader")
-	checkPushedOnlyBy(n2, "alice")
-
+	c.restartWithCurrentBinary(n3)
 	ntfy.awaitTestPost(t, pushTokenOf(n2))
 	makeLeader(t, n2)
 	clusterDriver{t, n1}.mustExec("alice", "send --call @carol only the feature level keeps the button away")
-	checkPushedOnlyBy(n2, "carol")
+	if push := c.awaitCallFrom(ntfy, n2, "carol"); len(push.Actions) > 0 {
+		t.Errorf("the call has a button at feature level 7: %+v", push)
+	}
 
 	c.restartWithCurrentBinary(n1)
 	makeLeader(t, n2)
 	n2.RetryAdmin(t, "upgrade")
-	c.checkTapAnswersCall(ntfy, "dave")
+	clusterDriver{t, n1}.mustExec("alice", "send --call lobby the level is raised")
+	if push := c.awaitCallFrom(ntfy, n2, "bob"); !strings.Contains(push.Message, "the level is raised") {
+		t.Errorf("the call lacks its text: %+v", push)
+	}
+	c.checkTapAnswersCall(ntfy.awaitButton(t, c.topics["bob"]), "bob")
 }
 
-// checkTapAnswersCall lets alice call #lobby, and the user tap the button of the push. The leader must have --push-text.
-func (c teamWithPush) checkTapAnswersCall(ntfy *pushServer, user string) {
-	t, d := c.t, clusterDriver{c.t, c.nodes[0]}
-	d.mustExec("alice", "send --call lobby the level is raised")
-	push := ntfy.await(t, c.topics[user])
-	if len(push.Actions) != 1 || push.Actions[0].Label != "I am coming" || !strings.Contains(push.Message, "the level is raised") {
-		t.Fatalf("want a call with its text and the button, and %s has got %+v", user, push)
-	}
-	push.Actions[0].tap(t)
-	rig.Eventually(t, waitTimeout, "the tap is posted", func() bool {
-		return strings.Contains(d.mustExec("alice", "history lobby").Out, user+" is coming")
-	})
+// checkTapAnswersCall lets a user tap the button of alice's call in #lobby.
+func (c teamWithPush) checkTapAnswersCall(button pushButton, user string) {
+	t := c.t
+	button.tap(t)
+	clusterDriver{t, c.nodes[0]}.awaitComing("alice", "lobby", user)
 	if roll := sshExec(t, c.nodes[0].SSH, "alice", "rollcall --json lobby"); !strings.Contains(roll.Out, `"coming":["`+user+`"]`) {
 		t.Errorf("the roll must list %s as coming: %s", user, roll)
 	}
 }
 
+// The cluster is at feature level 7, and no upgraded node may raise it by itself.
 func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "jq")
 	t.Parallel()
-	c := startTeamWithPush(t, startPushServer(t, ports.FreeAddr(t)).url)
+	c := startTeamWithPush(t, releaseNamed("0.8.0"), startPushServer(t, ports.FreeAddr(t)).url)
 	checkTwoCalls := func(room string, wantSecondExit int) {
 		t.Helper()
 		for _, caller := range []string{"alice", "alerts"} { // People and bots have separate intervals.

@@ -15,12 +15,12 @@ import (
 // answer within it.
 const shortDrillWait = 15 * time.Second * slower
 
-// releasedDrill is the script from the package of 0.8.0, which teams have copied for a cron job.
+// releasedDrill is the script from the package of 0.9.0, which teams have copied for a cron job.
 const releasedDrill = `#!/bin/sh
-: "${1:?name the nodes, such as chat1 chat2 chat3}"
+: "${1:?name the nodes, such as moniker-chat1 moniker-chat2 moniker-chat3}"
 status=0
 caller=
-as_drill() { ssh -T -o ConnectTimeout=10 -l drill "$@"; }
+as_drill() { ssh -T -o ConnectTimeout=10 -o IdentityAgent=none -i "$HOME/.ssh/drill" -l drill "$@"; }
 for node; do
   if echo /notify test | as_drill "$node" >/dev/null; then
     caller=${caller:-$node}
@@ -30,13 +30,10 @@ for node; do
   fi
 done
 caller=${caller:-$1}
-id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer here' | jq -r .id)
+id=$(as_drill -n "$caller" send --json lobby '@all this is a drill, please answer with the button or here' | jq -r .id)
 as_drill -n "$caller" rollcall --wait 15m lobby "$id" || status=1
 exit $status
 `
-
-// releasedDrillBlock is the part of ~/.ssh/config that selects the key of releasedDrill.
-const releasedDrillBlock = "Match user drill\n  IdentityFile ~/.ssh/drill\n  IdentitiesOnly yes\n"
 
 // TestDrillOfManualWithNtfy runs the drill of docs/install.md once to success, and once for each cause of a failure. The
 // runs share a cluster and depend on their order.
@@ -80,7 +77,6 @@ func TestDrillOfManualWithNtfy(t *testing.T) {
 
 	t.Log("All answer the drill of the previous release.")
 	d.resetTestPushLimits()
-	d.hosts["chat3"].writeFile(".ssh/config", d.mustRun("chat3", "cat .ssh/config").Out+releasedDrillBlock)
 	run = d.startDrill(releasedDrill)
 	d.answerDrill(run, 3, everybody)
 	d.checkDrillResult(run, exitOK, `^12 of 12 have answered`)
