@@ -175,7 +175,6 @@ func (n *Node) setUpNetwork(c Config) (err error) {
 	n.survey = survey.New(n.env, n.view, n.machine, n.timing, n.peers, n.otherClusters)
 	n.divergence = integrity.NewDivergenceChecker(n.env, n.view, n.machine, n.timing, n.peers, n.witness)
 	layer := n.port.Layer(raftguard.Proto)
-	n.port.AddPreviousVersion(raftguard.Proto, raftguard.PreviousProto)
 	layer.Greet = integrity.NewHandshaker(n.env, n.view, n.peers, n.witness, n.configuration).Handshake
 	n.trans = raftguard.NewTransport(n.env, n.view, n.timing, n.configuration, layer, n.peers)
 	n.failover = failover.New(n.env, n.view, n.timing, n.peers, n.trans)

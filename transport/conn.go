@@ -19,8 +19,6 @@ type Conn struct {
 	net.Conn
 	// PeerID is the fingerprint of the other side's key. See NodeID.
 	PeerID string
-	// Proto is the name of the protocol on which both sides have agreed.
-	Proto string
 
 	raw    net.Conn // the underlying connection, without TLS
 	table  *connTable

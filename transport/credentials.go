@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -132,9 +131,9 @@ func (i *tlsIdentity) memberServerConfig(protos []string) *tls.Config {
 }
 
 // memberClientConfig returns a TLS client config that accepts only cluster members that are not denied. If wantID is
-// not empty, it accepts only that node. versions has the names of one protocol, the newest first.
-func (i *tlsIdentity) memberClientConfig(versions []string, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
-	c := i.baseTLSConfig(append(slices.Clone(versions), clusterALPNPrefix+i.clusterID)...)
+// not empty, it accepts only that node.
+func (i *tlsIdentity) memberClientConfig(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
+	c := i.baseTLSConfig(proto, clusterALPNPrefix+i.clusterID)
 	c.InsecureSkipVerify = true // VerifyConnection replaces the standard verification. It requires a key from the roster or a signature by the CA.
 	c.ServerName = serverName
 	c.VerifyConnection = func(s tls.ConnectionState) error {
@@ -150,8 +149,8 @@ func (i *tlsIdentity) memberClientConfig(versions []string, addr, wantID string,
 			return fmt.Errorf("%s is node %s, which was removed from this cluster. Stop that node or correct the address", addr, id)
 		case !roster.Knows(id) && i.verifyCert(s.PeerCertificates[0]) != nil:
 			return fmt.Errorf("%s belongs to another cluster, or is an unknown node with another CA. Use the address of a node that this node knows, or rejoin with an empty data directory", addr)
-		case !slices.Contains(versions, s.NegotiatedProtocol):
-			return fmt.Errorf("%s does not support the protocol %s", addr, versions[0])
+		case s.NegotiatedProtocol != proto:
+			return fmt.Errorf("%s does not support the protocol %s", addr, proto)
 		}
 		return nil
 	}

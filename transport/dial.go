@@ -39,11 +39,7 @@ func (UnknownPeerError) Unwrap() error { return ErrUnknownPeer }
 func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.HandshakeTimeout)
 	defer cancel()
-	versions := []string{proto}
-	if previous, ok := p.previous[proto]; ok {
-		versions = append(versions, previous)
-	}
-	config := p.identity.Load().memberClientConfig(versions, addr, wantID, p.config.Denied, p.roster)
+	config := p.identity.Load().memberClientConfig(proto, addr, wantID, p.config.Denied, p.roster)
 	raw, secure, err := dialTLS(ctx, p.config.Network, addr, config)
 	if wantID != "" {
 		var other OtherClusterError
@@ -59,7 +55,7 @@ func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, err
 		raw.Close()
 		return nil, err
 	}
-	conn := &Conn{Conn: secure, PeerID: id, Proto: state.NegotiatedProtocol, raw: raw, table: p.conns}
+	conn := &Conn{Conn: secure, PeerID: id, raw: raw, table: p.conns}
 	if !p.conns.add(conn) {
 		raw.Close()
 		return nil, fmt.Errorf("connect to %s: this node is stopping, or already has %d connections to it: %w", addr, maxConnsPerPeer, net.ErrClosed)
@@ -140,7 +136,7 @@ func explainHandshakeError(addr string, err error) error {
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)
 	case errors.As(err, &alert), isRemoteAlert(err):
-		return fmt.Errorf("%s refused the connection. It has an empty data directory, belongs to another cluster, or does not support this protocol: %w", addr, err)
+		return fmt.Errorf("%s refused the connection. It has an empty data directory, belongs to another cluster, or runs an older release that does not support this protocol: %w", addr, err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%s accepted the connection but did not complete the handshake in time: %w", addr, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

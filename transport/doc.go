@@ -42,5 +42,5 @@
 //   - A node answers a kind of call that it does not know with an error.
 //
 // A protocol name ends in its version, as in moniker-raft/3, and both sides must use the same name. Any other change
-// therefore needs a new name, and one release that handles both names (Port.AddPreviousVersion).
+// therefore needs a new name, and one release that handles both names.
 package transport

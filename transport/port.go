@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,8 +57,8 @@ func (c Config) Validate() error {
 	return c.Credentials.Validate()
 }
 
-// Port is a node's endpoint for connections to and from other nodes. Handle, Layer, AddPreviousVersion and HandleJoin
-// must be called before Run, and panic otherwise. All other methods are safe for concurrent use at any time.
+// Port is a node's endpoint for connections to and from other nodes. Handle, Layer and HandleJoin must be called
+// before Run, and panic otherwise. All other methods are safe for concurrent use at any time.
 type Port struct {
 	config     Config
 	identity   atomic.Pointer[tlsIdentity]
@@ -64,8 +66,6 @@ type Port struct {
 	observer   Observer
 	listener   net.Listener
 	routes     map[string]func(ctx context.Context, conn *Conn)
-	protos     []string          // the keys of routes in the order of their addition, which is the order of preference
-	previous   map[string]string // see AddPreviousVersion
 	layers     []*Layer
 	joins      *joinHandler
 	handshakes *handshakeSlots
@@ -112,7 +112,6 @@ func NewPort(config Config) (*Port, error) {
 		observer:   nopObserver{},
 		listener:   listener,
 		routes:     make(map[string]func(context.Context, *Conn)),
-		previous:   make(map[string]string),
 		handshakes: &handshakeSlots{limit: config.MaxHandshakes},
 		conns:      newConnTable(),
 		logLimit:   rate.Sometimes{First: 10, Interval: 10 * time.Second},
@@ -146,13 +145,6 @@ func (p *Port) Layer(proto string) *Layer {
 	return l
 }
 
-// AddPreviousVersion lets a protocol that already has a handler or a layer also use the name of its previous version,
-// in both directions. That name is used only if the other node lacks the new one. Conn.Proto shows which was chosen.
-func (p *Port) AddPreviousVersion(proto, previous string) {
-	p.addRoute(previous, p.routes[proto])
-	p.previous[proto] = previous
-}
-
 func (p *Port) addRoute(proto string, deliver func(context.Context, *Conn)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -163,7 +155,6 @@ func (p *Port) addRoute(proto string, deliver func(context.Context, *Conn)) {
 		panic("transport: protocol " + proto + " is invalid or already added")
 	}
 	p.routes[proto] = deliver
-	p.protos = append(p.protos, proto)
 }
 
 // Run handles connections until ctx ends. It then closes all connections of the port,
@@ -248,12 +239,13 @@ func (p *Port) acceptLoop(ctx context.Context, children *sync.WaitGroup) error {
 // join protocol needs different settings than the member protocols, because a joining node has no member certificate
 // yet.
 func (p *Port) serverTLSConfig() *tls.Config {
+	protos := slices.Sorted(maps.Keys(p.routes))
 	outer := p.identity.Load().baseTLSConfig()
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if p.joins != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == joinProto {
 			return p.identity.Load().joinServerConfig(), nil
 		}
-		return p.identity.Load().memberServerConfig(p.protos), nil
+		return p.identity.Load().memberServerConfig(protos), nil
 	}
 	return outer
 }

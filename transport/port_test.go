@@ -85,41 +85,13 @@ func TestPortSelectsItsOwnVersionOfProtocol(t *testing.T) {
 			if _, err := a.Dial(t.Context(), other, "b:1", b.ID()); err == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrUnknownPeer) {
 				t.Errorf("%s alone: %v, want a failed handshake", other, err)
 			}
-			config := a.identity.Load().memberClientConfig([]string{"test/2"}, "b:1", b.ID(), a.config.Denied, a.roster)
+			config := a.identity.Load().memberClientConfig("test/2", "b:1", b.ID(), a.config.Denied, a.roster)
 			config.NextProtos = append([]string{other}, config.NextProtos...)
 			raw, _, err := dialTLS(t.Context(), a.config.Network, "b:1", config)
 			if err != nil {
 				t.Fatalf("%s before test/2: %v", other, err)
 			}
 			raw.Close()
-		}
-	})
-}
-
-func TestNodesAgreeOnNewestVersionThatBothHave(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t)
-		a, b, old := w.newPort("a", 1), w.newPort("b", 2), w.newPort("old", 3)
-		sendProto := func(_ context.Context, conn *Conn) { io.WriteString(conn, conn.Proto) }
-		for _, p := range []*Port{a, b} {
-			p.Handle("test/3", sendProto)
-			p.AddPreviousVersion("test/3", "test/2")
-		}
-		old.Handle("test/2", sendProto)
-		defer runPorts(t, a, b, old)()
-		for _, c := range []struct {
-			from            *Port
-			proto, to, want string
-		}{{a, "test/3", "b:1", "test/3"}, {a, "test/3", "old:1", "test/2"}, {old, "test/2", "a:1", "test/2"}} {
-			conn, err := c.from.Dial(t.Context(), c.proto, c.to, "")
-			if err != nil {
-				t.Fatal(err)
-			}
-			theirs, err := io.ReadAll(conn)
-			if conn.Proto != c.want || string(theirs) != c.want || err != nil {
-				t.Errorf("%s to %s: the sides use %s and %s, %v", c.proto, c.to, conn.Proto, theirs, err)
-			}
-			conn.Close()
 		}
 	})
 }
@@ -139,7 +111,7 @@ func TestNodesOfDifferentClustersRefuseEachOther(t *testing.T) {
 			t.Errorf("got %v, want that it belongs to another cluster", err)
 		}
 		// The server must also refuse a client that does not check certificates.
-		config := x.identity.Load().memberClientConfig([]string{testProto}, "a:1", "", x.config.Denied, x.roster)
+		config := x.identity.Load().memberClientConfig(testProto, "a:1", "", x.config.Denied, x.roster)
 		config.InsecureSkipVerify = true
 		config.VerifyConnection = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("x"), "a:1", config)
@@ -159,13 +131,13 @@ func TestUnknownProtocolIsRefused(t *testing.T) {
 		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
 		defer runPorts(t, a, b)()
-		if _, err := a.Dial(t.Context(), "other/1", "b:1", ""); err == nil || !strings.Contains(err.Error(), "does not support this protocol") {
+		if _, err := a.Dial(t.Context(), "other/1", "b:1", ""); err == nil || !strings.Contains(err.Error(), "runs an older release that does not support this protocol") {
 			t.Errorf("got %v, want that it does not support the protocol", err)
 		}
 		if _, err := a.Dial(t.Context(), joinProto, "b:1", ""); err == nil {
 			t.Error("joining worked on a port without HandleJoin")
 		}
-		config := a.identity.Load().memberClientConfig([]string{""}, "b:1", "", a.config.Denied, a.roster)
+		config := a.identity.Load().memberClientConfig("", "b:1", "", a.config.Denied, a.roster)
 		config.NextProtos = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config)
 		if err == nil {
@@ -418,7 +390,7 @@ func TestServerAcceptsOnlyTLS13(t *testing.T) {
 		a, b := w.newPort("a", 1), w.newPort("b", 2)
 		b.Handle(testProto, echo)
 		defer runPorts(t, a, b)()
-		config := a.identity.Load().memberClientConfig([]string{testProto}, "b:1", "", a.config.Denied, a.roster)
+		config := a.identity.Load().memberClientConfig(testProto, "b:1", "", a.config.Denied, a.roster)
 		config.MinVersion, config.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		if _, _, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config); err == nil {
 			t.Error("TLS 1.2 was taken")

@@ -64,7 +64,7 @@ func (p *Port) admitPeer(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn := &Conn{Conn: secure, PeerID: id, Proto: state.NegotiatedProtocol, raw: raw, table: p.conns}
+	conn := &Conn{Conn: secure, PeerID: id, raw: raw, table: p.conns}
 	greeting := byte(greetWelcome)
 	if !p.conns.add(conn) {
 		greeting, err = greetFull, fmt.Errorf("node %s already has %d connections", id, maxConnsPerPeer)

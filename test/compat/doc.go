@@ -62,8 +62,9 @@
 // The automatic raise stops at fsm.Oldest. It brings the defaults of level 7, which are 0 for `forget` and
 // `retention.bytes`, and the nodes log them. A setting that an operator has set stays, and so does who may log in.
 //
-// In raise_level6_test.go, 0.8.0 runs the data of 0.7.0 without `admin upgrade`. Its nodes know level 7, so the first
-// current node raises the cluster, unless a member has last run 0.7.0.
+// In raise_level6_test.go, 0.8.0 runs the data of 0.7.0 without `admin upgrade`. Its nodes know level 7, so a
+// majority of current nodes raises the cluster, unless a member has last run 0.7.0. A current node among those of 0.8.0
+// logs why it cannot reach them.
 //
 // Further tests cover what the raise and the readers of stored data convert: the first archive, the allowlist of users,
 // an old search index, history that 0.3.0 has marked as lost, and saved drafts.

@@ -37,32 +37,26 @@ func TestClusterAtLevel6RaisesItselfWhenAllNodesRestart(t *testing.T) {
 	c.checkNewDefaultsAreLogged(t)
 }
 
-// The first current node raises the cluster and serves, because the nodes of 0.8.0 know level 7. They can still replace
-// it afterwards.
-func TestClusterAtLevel6RaisesItselfWhenFirstNodeRestarts(t *testing.T) {
+// A node of 0.8.0 does not support the protocol of a current node, whose log must name that cause. The node loses nothing
+// by the attempt.
+func TestCurrentNodeAmongOlderNodesNamesCause(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	c := newClusterBelowItsRelease(t, 3)
 	n1 := c.nodes[0]
 	n1.Stop(t, syscall.SIGTERM)
 	c.takeOver(t, n1)
-	c.firstPosts[n1]()
-	awaitAllApplied(t, n1)
-	checkRaised(t, c.nodes...)
-	n1.Stop(t, syscall.SIGTERM)
-	c.checkNewDefaultsAreLogged(t)
+	n1.Err.Await(t, "runs an older release")
+	n1.checkClosed(t)
+	c.users.awaitProgress(t)
 
-	n1.start(t, c.released)
-	for _, n := range c.nodes {
-		c.checkAccessRules(t, n)
-	}
-	for _, n := range c.nodes {
-		n.Stop(t, syscall.SIGTERM)
+	stopAll(t, c.nodes[1:])
+	for _, n := range c.nodes[1:] {
 		c.takeOver(t, n)
-		n.AwaitReady(t)
-		c.users.awaitProgress(t)
 	}
+	c.users.awaitProgress(t)
 	c.check(t, c.nodes...)
+	c.checkNewDefaultsAreLogged(t)
 }
 
 // A member that has last run 0.7.0 keeps the current nodes closed until it is upgraded too.
@@ -71,15 +65,10 @@ func TestClusterAtLevel6WaitsForMemberWithoutLevel7(t *testing.T) {
 	t.Parallel()
 	c := newClusterBelowItsRelease(t, 2)
 	n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
-	n3.Stop(t, syscall.SIGTERM)
-	n1.Stop(t, syscall.SIGTERM)
+	stopAll(t, c.nodes)
 	c.takeOver(t, n1)
-	n1.awaitClosedFor(t, n3)
-	c.users.awaitProgress(t) // n2 still serves.
-	checkLevel(t, 6, n2)
-
-	n2.Stop(t, syscall.SIGTERM)
 	c.takeOver(t, n2)
+	n1.awaitClosedFor(t, n3)
 	n2.awaitClosedFor(t, n3)
 	c.takeOver(t, n3)
 	c.users.awaitProgress(t)
@@ -93,24 +82,10 @@ func TestRecordedDataAtLevel6OpensAfterLaterReleaseHasRunIt(t *testing.T) {
 	requireReleaseBinaries(t)
 	t.Parallel()
 	r := releaseNamed("0.7.0")
-	for name, takeOver := range map[string]func(*testing.T, []*node){
-		"all at once": func(t *testing.T, nodes []*node) {
-			stopAll(t, nodes)
-			startAll(t, program, nodes)
-		},
-		"one at a time": func(t *testing.T, nodes []*node) {
-			for _, n := range nodes {
-				n.Stop(t, syscall.SIGTERM)
-				n.start(t, program)
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			nodes := startNodesFromRecordedData(t, r, buildRelease(t, releaseNamed("0.8.0")))
-			checkLevel(t, 6, nodes...)
-			takeOver(t, nodes)
-			checkRaised(t, nodes...)
-			checkRecordedUserData(t, r, nodes...)
-		})
-	}
+	nodes := startNodesFromRecordedData(t, r, buildRelease(t, releaseNamed("0.8.0")))
+	checkLevel(t, 6, nodes...)
+	stopAll(t, nodes)
+	startAll(t, program, nodes)
+	checkRaised(t, nodes...)
+	checkRecordedUserData(t, r, nodes...)
 }

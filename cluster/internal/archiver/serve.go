@@ -42,7 +42,7 @@ type pageRequest struct {
 // Serialize implements wire.Serializable.
 func (r *pageRequest) Serialize(x *wire.Coder) {
 	r.versionRange.Serialize(x)
-	acceptsParts := true // no node reads the value, but nodes of 0.8.0 expect its byte before the next field
+	acceptsParts := true // no node reads the value, but every release expects its byte before the next field
 	x.Bool(&acceptsParts)
 	wire.String(x, &r.FromPlace, pageBytes)
 }

@@ -21,7 +21,7 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	}
 	conn := accepted.(*transport.Conn)
 	requests := &requestConn{Conn: conn, closed: l.inbound.add(id.Node(conn.PeerID))}
-	return shortenRepeats(requests, conn.Proto), nil // in this order, so that half a frame counts as a stalled request
+	return transport.NewRepeatConn(requests), nil // in this order, so that half a frame counts as a stalled request
 }
 
 // requestConn is a connection on which another node sends requests to raft. It closes if a request stalls halfway,

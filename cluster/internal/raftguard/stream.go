@@ -45,16 +45,7 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		conn.Close()
 		return nil, dialError{err}
 	}
-	return shortenRepeats(conn, conn.Proto), nil
-}
-
-// shortenRepeats wraps a connection for raft. A heartbeat and its response take several hundred bytes, but each equals
-// the one before it while the cluster is idle.
-func shortenRepeats(conn net.Conn, proto string) net.Conn {
-	if proto == PreviousProto {
-		return conn
-	}
-	return transport.NewRepeatConn(conn)
+	return transport.NewRepeatConn(conn), nil
 }
 
 // dialError marks the failure of a new connection.

@@ -16,11 +16,9 @@ import (
 	"moniker/transport"
 )
 
-// These are the names of raft's protocol in the TLS handshake.
-const (
-	Proto         = "moniker-raft/3"
-	PreviousProto = "moniker-raft/2" // release 0.8.0 knows only this version, which has no transport.RepeatConn
-)
+// Proto is the name of raft's protocol in the TLS handshake. Both sides use a transport.RepeatConn, because a heartbeat
+// and its response take several hundred bytes, but each equals the one before it while the cluster is idle.
+const Proto = "moniker-raft/3"
 
 // maxAppendBytes limits the size of one append, so that the append arrives within the transport's timeout. The
 // batcher never has more than this many bytes in flight, so the limit affects only a follower that is catching up.

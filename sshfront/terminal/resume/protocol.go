@@ -38,9 +38,6 @@ type Ready struct {
 	Motd    []byte `ssh:"rest"` // a marshalled Motd, or empty
 }
 
-// WithMotd is the payload of a ReadyRequest. Without it, a node of 0.8.0 leaves out the message of the day.
-const WithMotd = "motd"
-
 // Motd is the message of the day, which may name a spare server. A node sends it only if it cannot serve a terminal and
 // admits the client.
 type Motd struct {

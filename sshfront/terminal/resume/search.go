@@ -49,7 +49,7 @@ func (c *client) dialNode(ctx context.Context, address string) (*node, error) {
 
 func askIfReady(conn ssh.Conn) error {
 	var ready Ready
-	switch ok, answer, err := conn.SendRequest(ReadyRequest, true, []byte(WithMotd)); {
+	switch ok, answer, err := conn.SendRequest(ReadyRequest, true, nil); {
 	case err != nil:
 		return errNoAnswer
 	case !ok || ssh.Unmarshal(answer, &ready) != nil:

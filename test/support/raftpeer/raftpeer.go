@@ -13,17 +13,12 @@ import (
 	"moniker/transport"
 )
 
-// These are the names of Raft's protocol in the TLS handshake.
-const (
-	Proto         = "moniker-raft/3"
-	previousProto = "moniker-raft/2"
-)
+// Proto is the name of Raft's protocol in the TLS handshake.
+const Proto = "moniker-raft/3"
 
 // NewTransport returns a transport that sends requests from a port which does not run. The caller must close it.
 func NewTransport(port *transport.Port, timeout time.Duration) *raft.NetworkTransport {
-	layer := port.Layer(Proto)
-	port.AddPreviousVersion(Proto, previousProto)
-	return raft.NewNetworkTransport(streamLayer{layer, port}, 0, timeout, io.Discard)
+	return raft.NewNetworkTransport(streamLayer{port.Layer(Proto), port}, 0, timeout, io.Discard)
 }
 
 type streamLayer struct {
@@ -52,9 +47,6 @@ func Dial(port *transport.Port, addr string) (net.Conn, error) {
 	if err := errors.Join(exchange(hello, "\x00\x04test\x00"), exchange(upToDate, "")); err != nil {
 		conn.Close()
 		return nil, err
-	}
-	if conn.Proto == previousProto {
-		return conn, nil
 	}
 	return transport.NewRepeatConn(conn), nil
 }
