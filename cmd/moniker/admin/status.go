@@ -38,9 +38,6 @@ type statusJSON struct {
 
 	// Degraded is true unless the nodes are healthy, and neither backups nor pushes fail.
 	Degraded bool `json:"degraded"`
-	// OnlyBackupsFail is true if the cluster is degraded although its nodes are healthy. That includes failing pushes,
-	// because the script that upgrades 0.8.0 reads this field. It is deprecated in favor of NodesHealthy.
-	OnlyBackupsFail bool `json:"only_backups_fail,omitempty"`
 	// NodesHealthy is true if a node may be restarted: there is a quorum, logins are not suspended, the data is
 	// converted, and every voter serves, is not behind, and has disk space and a complete archive that it can write.
 	NodesHealthy bool `json:"nodes_healthy"`
@@ -354,7 +351,7 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: worst != allWell, NodesHealthy: worst >= onlyServicesFail, OnlyBackupsFail: worst == onlyServicesFail,
+		Degraded: worst != allWell, NodesHealthy: worst >= onlyServicesFail,
 		RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
 	}
 	out.ErasedBySize = maxErasedBySize(s)

@@ -23,7 +23,7 @@ func TestStrictStatusSaysThatOnlyBackupsFail(t *testing.T) {
 		"moniker: the cluster is degraded: only backups fail on n1, n2, n3.\n"+
 			"  All voters are healthy, so this need not delay a restart or an upgrade.\n")
 	expectOutputContains(t, f.run(0, "status --json"), cli.Done,
-		`"degraded":true,"only_backups_fail":true,"nodes_healthy":true`, `"backup_failure":{"cause":"no directory","retry_in_ms":40000}`)
+		`"degraded":true,"nodes_healthy":true`, `"backup_failure":{"cause":"no directory","retry_in_ms":40000}`)
 }
 
 func TestFailingBackupsHideNoOtherProblem(t *testing.T) {
@@ -38,13 +38,13 @@ func TestFailingBackupsHideNoOtherProblem(t *testing.T) {
 		if got := f.run(0, "status --strict"); !strings.Contains(got.err, want) || strings.Contains(got.err, "only backups") {
 			t.Errorf("want %q, got %+v", want, got)
 		}
-		if got := f.run(0, "status --json").out; !strings.Contains(got, `"degraded":true,"nodes_healthy":false`) || strings.Contains(got, "only_backups_fail") {
+		if got := f.run(0, "status --json").out; !strings.Contains(got, `"degraded":true,"nodes_healthy":false`) {
 			t.Errorf("with %q: %s", want, got)
 		}
 	}
 	f := newClusterWithArchives(t)
 	f.status.Nodes[1].BackupFailure.Cause = "no space"
-	if got := statusToJSON(f.status, true); got.OnlyBackupsFail || got.NodesHealthy {
+	if got := statusToJSON(f.status, true); got.NodesHealthy {
 		t.Errorf("logins are suspended, and the status is %+v", got)
 	}
 }

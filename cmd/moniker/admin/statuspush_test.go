@@ -57,7 +57,7 @@ func TestStatusSaysWhetherPhonesRing(t *testing.T) {
 			}
 			expectExactOutput(t, f.run(0, "status --strict"), cli.Degraded, want, "moniker: the cluster is degraded: only "+c.problem+".\n"+
 				"  All voters are healthy, so this need not delay a restart or an upgrade.\n")
-			expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"only_backups_fail":true,"nodes_healthy":true`)
+			expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":true`)
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // comingRelease is the version of the next release. It must match the first section of CHANGELOG.md.
-const comingRelease = "0.9.0"
+const comingRelease = "1.0.0"
 
 // buildVersion returns the version of this build.
 func buildVersion() string {
