@@ -136,6 +136,22 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 	n4.start(t, program, "--join", n1.Peer, "--token", token)
 }
 
+// The cluster is at fsm.Oldest, so only the failed dial can name the cause. The node can still return to its release.
+func TestNodeThatSkipsPreviousReleaseNamesCause(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	older, base := buildRelease(t, releaseNamed("0.8.0")), t.TempDir()
+	nodes := []*node{newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")}
+	bootstrapCluster(t, older, nodes)
+	n1 := nodes[0]
+	n1.shutDown(t)
+	n1.launch(t, program)
+	n1.Err.Await(t, "runs an older release")
+	n1.shutDown(t)
+	n1.start(t, older)
+	awaitAllVotersUp(t, n1)
+}
+
 // awaitAllVotersUp waits until n reports that three voters are up and none is lagging.
 func awaitAllVotersUp(t *testing.T, n *node) {
 	t.Helper()

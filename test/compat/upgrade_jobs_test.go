@@ -96,9 +96,7 @@ func (s *staff) setUp(t *testing.T, nodes []*node) {
 	first.RetryAdmin(t, "operator", "add", fingerprint("alice"))
 	script := &job{t: t, name: "setup", nodes: nodes}
 	must(t, script.ssh("alice", "admin team sync", s.file()))
-	for _, job := range []string{"ci", "pager"} {
-		first.RetryAdmin(t, "bot", "add", job)
-	}
+	first.RetryAdmin(t, "bot", "add", "pager") // The job ci stays unmarked, because echo.py answers no bot.
 	must(t, script.ssh("carol", "join lobby", ""))
 	must(t, script.ssh("logger", "join lobby", ""))
 	clusterDriver{t, first}.sendLines("bob", "/who")
