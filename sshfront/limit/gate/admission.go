@@ -49,8 +49,8 @@ func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthen
 // kilobytes. The key exchange is more expensive, so it requires a slot. A connection gets a slot only when the input
 // for the work has arrived, and holds it only until the work is done. A slow client therefore holds no slot, and
 // slots are freed quickly. Slots are granted round-robin by address, regardless of how many connections each address
-// has. A handshake that is past its key exchange has priority, so that a burst of logins completes one by one instead
-// of all at the end.
+// has. A burst of logins should complete one by one, and not all at the end. A handshake that is past its key exchange
+// therefore has priority, and connections that wait for the server's version take turns with those that have it.
 //
 // When there are too many connections, either an unauthenticated connection is evicted or the new one is refused.
 // Time spent waiting for a slot does not count as stalling. The victim is selected as follows:
@@ -73,7 +73,9 @@ func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthen
 type admission struct {
 	addresses           map[addressKey]*addressState
 	withUnauthenticated []*addressState // addresses that have unauthenticated connections
-	waiting             []*addressState // addresses with connections waiting for a slot, in round-robin order
+	ungreeted           fairQueue       // connections waiting for their first slot, in which the server sends its version
+	greeted             fairQueue       // connections waiting for a later slot without priority
+	greetsNext          bool            // it is the turn of the ungreeted connections
 	priorityQueue       []*Connection   // connections past their key exchange that are waiting for a slot; served first
 	open                int             // number of connections, including unauthenticated ones
 	awaitingHeader      int             // number of open connections whose PROXY header has not been read
@@ -95,7 +97,6 @@ type addressState struct {
 	open            int
 	busy            int
 	unauthenticated []*Connection
-	queue           []*Connection // connections waiting for a slot
 }
 
 // Connection is the gate's record of an admitted connection.
@@ -234,14 +235,14 @@ func (a *admission) enqueue(c *Connection, now time.Time) {
 		return
 	}
 	c.queued = now
-	if c.slotsGranted >= keyExchangeSlot && c.slotsGranted < maxHandshakeSlots {
+	switch {
+	case c.slotsGranted == 0:
+		a.ungreeted.push(c)
+	case c.slotsGranted >= keyExchangeSlot && c.slotsGranted < maxHandshakeSlots:
 		a.priorityQueue = append(a.priorityQueue, c)
-		return
+	default:
+		a.greeted.push(c)
 	}
-	if len(c.from.queue) == 0 {
-		a.waiting = append(a.waiting, c.from)
-	}
-	c.from.queue = append(c.from.queue, c)
 }
 
 // grantNextSlot grants a slot to the next queued connection and returns that connection. It returns nil if no slot is
@@ -272,18 +273,15 @@ func (a *admission) dequeue(isEligible func(*addressState) bool) *Connection {
 		a.priorityQueue = slices.Delete(a.priorityQueue, i, i+1)
 		return c
 	}
-	i := slices.IndexFunc(a.waiting, isEligible)
-	if i < 0 {
-		return nil
+	first, second := &a.greeted, &a.ungreeted
+	if a.greetsNext {
+		first, second = second, first
 	}
-	addr := a.waiting[i]
-	c := addr.queue[0]
-	addr.queue = addr.queue[1:]
-	a.waiting = slices.Delete(a.waiting, i, i+1)
-	if len(addr.queue) > 0 {
-		a.waiting = append(a.waiting, addr)
+	if c := first.pop(isEligible); c != nil {
+		a.greetsNext = !a.greetsNext
+		return c
 	}
-	return c
+	return second.pop(isEligible)
 }
 
 // release frees c's slot, if it holds one.
@@ -306,12 +304,8 @@ func (a *admission) markAuthenticated(c *Connection) {
 		return slices.DeleteFunc(list, func(other *Connection) bool { return other == c })
 	}
 	a.priorityQueue = without(a.priorityQueue)
-	if waited := len(addr.queue) > 0; waited {
-		addr.queue = without(addr.queue)
-		if len(addr.queue) == 0 {
-			a.waiting = slices.DeleteFunc(a.waiting, func(other *addressState) bool { return other == addr })
-		}
-	}
+	a.ungreeted.remove(c)
+	a.greeted.remove(c)
 	c.unauthenticated = false
 	a.unauthenticated--
 	addr.unauthenticated = without(addr.unauthenticated)

@@ -137,6 +137,55 @@ func TestHandshakeSlotsAreGrantedRoundRobinByAddress(t *testing.T) {
 	}
 }
 
+// If the server first sent its version to the whole crowd, no login could complete during that time.
+func TestCrowdCompletesOneByOne(t *testing.T) {
+	const crowd, steps = 100, 5
+	for _, addresses := range []int{1, crowd} {
+		l := newAdmissionFixture(t, defaultLimits)
+		for i := range crowd {
+			c, _ := l.mustAdmit(fmt.Sprint("10.0.0.", i%addresses))
+			l.enqueue(c, l.now)
+		}
+		slots := 0
+		for authenticated := 0; authenticated < crowd/2; slots++ {
+			c := l.grantNextSlot(l.limits, l.now)
+			l.release(c)
+			if c.slotsGranted < steps {
+				l.enqueue(c, l.now)
+				continue
+			}
+			l.markAuthenticated(c)
+			authenticated++
+		}
+		if want := crowd * steps / 2; slots > want {
+			t.Errorf("%d addresses: half of the crowd needs %d slots, want %d", addresses, slots, want)
+		}
+	}
+}
+
+// A flood can collect connections that have the server's version, and then start all their key exchanges at once.
+func TestKeyExchangesOfFloodDoNotDelayAnotherAddress(t *testing.T) {
+	const floodAddresses = 8
+	l := newAdmissionFixture(t, defaultLimits)
+	for i := range 1000 {
+		c, _ := l.mustAdmit(fmt.Sprint("10.0.0.", i%floodAddresses))
+		c.slotsGranted = keyExchangeSlot - 1
+		l.enqueue(c, l.now)
+	}
+	alice, _ := l.mustAdmit("10.0.1.1")
+	slots := 0
+	for range keyExchangeSlot {
+		l.enqueue(alice, l.now)
+		for c := (*Connection)(nil); c != alice; slots++ {
+			c = l.grantNextSlot(l.limits, l.now)
+			l.release(c)
+		}
+	}
+	if want := keyExchangeSlot * (floodAddresses + 1); slots > want {
+		t.Errorf("alice has her key exchange after %d slots, want %d", slots, want)
+	}
+}
+
 func TestMassReconnectIsAdmitted(t *testing.T) {
 	l := newAdmissionFixture(t, Limits{Connections: 20_000, Address: 1_000, Handshakes: 32, PerAddress: 8})
 	for i := range 3500 {
@@ -248,7 +297,7 @@ func TestAdmissionCountersStayConsistent(t *testing.T) {
 				l.leave(v)
 			}
 			l.checkInvariants()
-			if l.open+l.admission.unauthenticated+l.busy+l.closing+len(l.addresses)+len(l.withUnauthenticated)+len(l.waiting)+len(l.priorityQueue) != 0 {
+			if l.open+l.admission.unauthenticated+l.busy+l.closing+len(l.addresses)+len(l.withUnauthenticated)+len(l.ungreeted.byAddress)+len(l.greeted.byAddress)+len(l.priorityQueue) != 0 {
 				t.Errorf("left: %+v", l.admission)
 			}
 		})
@@ -265,11 +314,13 @@ func (f *admissionFixture) checkInvariants() {
 		if o.busy > f.limits.PerAddress || len(o.unauthenticated) > f.limits.UnauthenticatedPerAddress() || o.open > f.limits.Address {
 			f.t.Fatalf("over its limits: %+v", o)
 		}
-		if len(o.queue) > 0 {
-			waiting++
+		for _, q := range []fairQueue{f.ungreeted, f.greeted} {
+			if len(q.byAddress[o]) > 0 {
+				waiting++
+			}
 		}
 	}
-	if open != f.open || unauthenticated != f.admission.unauthenticated || busy != f.busy || waiting != len(f.waiting) ||
+	if open != f.open || unauthenticated != f.admission.unauthenticated || busy != f.busy || waiting != len(f.ungreeted.order)+len(f.greeted.order) ||
 		busy > f.limits.Handshakes || unauthenticated > f.limits.Unauthenticated() || open > f.limits.Connections {
 		f.t.Fatalf("%d open, %d unauthenticated, %d busy, %d addresses wait; admission has %+v", open, unauthenticated, busy, waiting, f.admission)
 	}

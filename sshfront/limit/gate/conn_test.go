@@ -141,7 +141,7 @@ func TestEndedHandshakeIsNotQueuedAgain(t *testing.T) {
 				t.Fatal("a second connection has got the address's only slot")
 			}
 		}
-		if queued := len(late.from.queue); queued != 1 {
+		if queued := len(g.admission.ungreeted.byAddress[late.from]); queued != 1 {
 			t.Errorf("the connection is queued %d times", queued)
 		}
 	})
