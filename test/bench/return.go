@@ -11,7 +11,7 @@ import (
 )
 
 // serverNiceness gives a client's thread nine times the share of a core that a server's thread gets.
-const serverNiceness = 10
+const serverNiceness = 19
 
 // measureReturns kills a leader, and measures how its users return to the other two nodes.
 func measureReturns(b *bench) (err error) {

@@ -22,7 +22,7 @@ func TestGCPercentFollowsAllocationRate(t *testing.T) {
 		{"a replay", 16 * mib, activity{allocated: 200 * mib}, 400},
 		{"a replay of a large state", 128 * mib, activity{allocated: 200 * mib}, 200},
 		{"a replay of a huge state", 4096 * mib, activity{allocated: 200 * mib}, 50},
-		{"a crowd", 16 * mib, activity{allocated: 200 * mib, crowdArrives: true}, 25},
+		{"a crowd", 16 * mib, activity{allocated: 200 * mib, crowdArrives: true}, 33},
 	} {
 		if got := targetGCPercent(c.used, c.activity); got != c.want {
 			t.Errorf("%s: %d %%, want %d %%", c.name, got, c.want)

@@ -16,7 +16,7 @@ const (
 
 	// crowdGCPercent applies while a crowd logs in. Go never moves objects, so the connections' objects would otherwise
 	// be scattered over the pages of the logins' garbage, and keep those pages for as long as the users stay.
-	crowdGCPercent = 25
+	crowdGCPercent = 33
 )
 
 // activity is what the process has done in one gcWindow.
