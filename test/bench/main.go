@@ -142,9 +142,10 @@
 // the other node. The times run from the kill, and a user is back at the prompt.
 //
 // Real clients have a processor each. If they queued for the processor here, all logins would advance together and end
-// late, whatever the server did. The nodes therefore run with a nice value of 10, so that the clients run first and the
-// queue forms in the nodes. "A client's wait for this process" estimates how long one client's goroutines waited to run.
-// The order of the logins is the nodes' own only if that wait is a small part of the time until half are back.
+// late, whatever the server did. The nodes therefore run with a nice value of 19, so that the clients run first and the
+// queue forms in the nodes. Each node uses half of the cores, because two nodes that preempt each other delay each
+// step of a commit. "A client's wait for this process" estimates how long one client's goroutines waited to run. The
+// order of the logins is the nodes' own only if that wait is a small part of the time until half are back.
 //
 // # Replay and restore
 //

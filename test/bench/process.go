@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,8 +32,8 @@ type processGroup struct {
 	nodes      []*process
 	advertised []string // the SSH address that each node reports to clients; nil for the address on which it listens
 
-	program  string // the file that runs the servers and their admin commands; "" for this benchmark, which contains moniker
-	niceness int    // added to the nice value of that file's servers
+	program  string   // the file that runs the servers and their admin commands; "" for this benchmark, which contains moniker
+	launcher []string // a command, such as nice, through which that file's servers start; may be nil
 
 	authority []byte // PEM-encoded CA; set only for nodes without SSH
 }
@@ -78,10 +79,7 @@ func (g *processGroup) start(role string, args ...string) error {
 
 // startProgram adds a server that runs g.program, and waits until it has printed the text. The server accepts no calls.
 func (g *processGroup) startProgram(ready string, args ...string) (err error) {
-	line := append([]string{g.program}, args...)
-	if g.niceness != 0 {
-		line = append([]string{"nice", "-n", strconv.Itoa(g.niceness)}, line...)
-	}
+	line := slices.Concat(g.launcher, []string{g.program}, args)
 	p := &process{name: nodeName(len(g.nodes)), out: make(chan string)}
 	close(p.out)
 	if p.proc, err = rig.Start(rig.Command(append(os.Environ(), traceCollections), line...)); err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"sync/atomic"
@@ -10,8 +11,11 @@ import (
 	"time"
 )
 
-// serverNiceness gives a client's thread nine times the share of a core that a server's thread gets.
-const serverNiceness = 19
+// survivorLauncher makes this machine resemble separate ones. The clients run before the nodes, and each of the two
+// surviving nodes uses half of the cores.
+func survivorLauncher() []string {
+	return []string{"nice", "-n", "19", "env", fmt.Sprint("GOMAXPROCS=", max(runtime.NumCPU()/2, 1))}
+}
 
 // measureReturns kills a leader, and measures how its users return to the other two nodes.
 func measureReturns(b *bench) (err error) {
@@ -25,7 +29,7 @@ func measureReturns(b *bench) (err error) {
 
 func (g *processGroup) measureReturn(users int) ([]figure, error) {
 	const leader = maxVoters - 1 // the first node must survive, because it serves the metrics
-	g.niceness = serverNiceness
+	g.launcher = survivorLauncher()
 	if err := startMoniker(g, maxVoters, nil); err != nil {
 		return nil, err
 	}
