@@ -90,7 +90,8 @@ func startSSHChatTerminal(client *ssh.Client) (io.Writer, io.Reader, error) {
 // earlierRuns holds what one server has reached with one load in the runs so far.
 type earlierRuns struct {
 	delays   []time.Duration
-	capacity int // of the last run
+	capacity int     // of the last run
+	emptyMiB float64 // own memory of all nodes without users
 }
 
 func (b *bench) earlierRuns(s comparedServer, load string) *earlierRuns {
@@ -131,7 +132,7 @@ func (b *bench) measureRoomOn(s comparedServer, room comparedRoom) (result, erro
 		if err := s.start(g); err != nil {
 			return err
 		}
-		emptyMiB, err := readOwnMiB(g.pids())
+		emptyMiB, err := b.measureEmpty(g, s)
 		if err != nil {
 			return err
 		}
@@ -177,6 +178,17 @@ func (b *bench) measureRoomOn(s comparedServer, room comparedRoom) (result, erro
 		return nil
 	})
 	return r, err
+}
+
+// measureEmpty returns the own memory of a server without users, after the garbage of its start has settled. That takes
+// seconds, so each server is measured once.
+func (b *bench) measureEmpty(g *processGroup, s comparedServer) (mib float64, err error) {
+	earlier := b.earlierRuns(s, "empty")
+	if earlier.emptyMiB == 0 {
+		<-time.After(4 * b.duration)
+		earlier.emptyMiB, err = readOwnMiB(g.pids())
+	}
+	return earlier.emptyMiB, err
 }
 
 // roundCost holds the deliveries of a round, and what the servers together have used for them.

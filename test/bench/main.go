@@ -120,9 +120,9 @@
 // total of the nodes, includes that wait, and is divided by the deliveries that arrived. One slow message can decide the
 // p99 of a run, so several runs also report the p99 of all their deliveries together.
 //
-// A node's own memory is its RssAnon, as a mean over the nodes and over a room's first load. The memory of a connection is
-// the growth of all nodes since they were empty, divided by the users. If a node has finished only a few garbage
-// collections during a load, its memory and p99 are not yet steady. Raise -seconds in that case.
+// A node's own memory is its RssAnon, as a mean over the nodes and over a room's first load. The memory of a connection
+// is the growth of all nodes beyond idle nodes without users, divided by the users. If a node has finished only a few
+// garbage collections during a load, its memory and p99 are not yet steady. Raise -seconds in that case.
 //
 // The capacity is the highest rate with a p99 under 250 ms and no lost delivery, to within a tenth. Each try lasts twice
 // -seconds. The first run doubles the rate and then bisects, and a later run begins at the previous result. The search
