@@ -8,7 +8,7 @@
 //
 //   - Raft has a few goroutines, and two for each follower. backgroundLoops in cluster/node.go lists the node's own.
 //   - The SSH server has one goroutine for the fan-out, one for the scheduler, and a few for each connection. A
-//     session has one that reads the keyboard. A few workers draw for all sessions.
+//     session has one that reads the keyboard. Shared workers draw for all sessions.
 //   - Three goroutines write the log file, standard output and standard error. They may block indefinitely, but a
 //     goroutine that logs never waits, because a full queue drops lines.
 //   - The admin socket has 32 slots, 16 of them for watch. If none is free, a client that has paused for 30 s loses

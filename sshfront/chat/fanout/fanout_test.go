@@ -64,6 +64,36 @@ func TestSubscriberNeverSkipsEventsOfSubscribedRooms(t *testing.T) {
 	})
 }
 
+func TestMessageWakesCurrentSubscribersOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		feed := &fake.Feed{}
+		a := New(viewEmptyState, feed, scheduler.New())
+		woken := ""
+		join := func(name string) *Subscriber {
+			sub := NewSubscriber(func() { woken += name })
+			a.subscribe(sub, []subscriberGroup{{groupMessages, "#ops"}})
+			synctest.Wait()
+			return sub
+		}
+		expect := func(want string) {
+			t.Helper()
+			woken = ""
+			feed.Publish([]turn.Event{{Kind: turn.Said, Place: "#ops"}})
+			feed.Wake()
+			synctest.Wait()
+			if woken != want {
+				t.Errorf("a message wakes %q, want %q", woken, want)
+			}
+		}
+		first := join("a")
+		expect("a")
+		defer a.Unsubscribe(join("b"))
+		expect("ab")
+		a.Unsubscribe(first)
+		expect("b")
+	})
+}
+
 // No virtual time passes in this test, which shows that delivery does not depend on a timer.
 func TestWakeUpsCoalesceOnlyWhileSchedulerIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

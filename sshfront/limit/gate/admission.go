@@ -48,9 +48,12 @@ func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthen
 // An admitted connection counts as unauthenticated until its handshake completes, and costs a socket and a few
 // kilobytes. The key exchange is more expensive, so it requires a slot. A connection gets a slot only when the input
 // for the work has arrived, and holds it only until the work is done. A slow client therefore holds no slot, and
-// slots are freed quickly. Slots are granted round-robin by address, regardless of how many connections each address
-// has. A burst of logins should complete one by one, and not all at the end. A handshake that is past its key exchange
-// therefore has priority, and connections that wait for the server's version take turns with those that have it.
+// slots are freed quickly.
+//
+// A burst of logins should complete one by one, and not all at the end. A handshake that is past its key exchange
+// therefore has priority. The other connections wait in two queues that take turns, one for the server's version and
+// one for the key exchange. Each queue grants slots round-robin by address, regardless of how many connections each
+// address has. A flood in one queue therefore at most doubles the slots for which the other queue waits.
 //
 // When there are too many connections, either an unauthenticated connection is evicted or the new one is refused.
 // Time spent waiting for a slot does not count as stalling. The victim is selected as follows:

@@ -186,6 +186,32 @@ func TestKeyExchangesOfFloodDoNotDelayAnotherAddress(t *testing.T) {
 	}
 }
 
+func TestFloodInOneQueueAtMostDoublesWaitInOther(t *testing.T) {
+	const users = 200
+	for floodSlots, userSlots := range []int{keyExchangeSlot - 1, 0} {
+		l := newAdmissionFixture(t, defaultLimits)
+		queue := func(ip string, slotsGranted int) *Connection {
+			c, _ := l.mustAdmit(ip)
+			c.slotsGranted = slotsGranted
+			l.enqueue(c, l.now)
+			return c
+		}
+		for range 1000 {
+			queue("10.0.0.1", floodSlots)
+		}
+		var last *Connection
+		for i := range users {
+			last = queue(fmt.Sprint("10.0.1.", i), userSlots)
+		}
+		for range 2 * users {
+			l.release(l.grantNextSlot(l.limits, l.now))
+		}
+		if last.slotsGranted == userSlots {
+			t.Errorf("the last user with %d slots still waits", userSlots)
+		}
+	}
+}
+
 func TestMassReconnectIsAdmitted(t *testing.T) {
 	l := newAdmissionFixture(t, Limits{Connections: 20_000, Address: 1_000, Handshakes: 32, PerAddress: 8})
 	for i := range 3500 {

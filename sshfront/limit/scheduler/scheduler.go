@@ -21,7 +21,7 @@ const (
 	numClasses
 )
 
-// quota is the number of goroutines of each class that one round wakes per core. It amounts to one or two
+// quota is the number of wake-ups of each class that one round has per core. It amounts to one or two
 // milliseconds of work.
 var quota = [numClasses]int{Events: 64, Keepalive: 8, Input: 4, Departure: 4, Login: 1, Handshake: 2}
 
@@ -42,7 +42,7 @@ type Scheduler struct {
 func New() *Scheduler { return &Scheduler{scans: rate.NewLimiter(scanRate, scanBurst)} }
 
 // Wake appends functions to the named queue and returns immediately. The scheduler calls them in order. Each function
-// should make a goroutine runnable, and must not block. The scheduler keeps the slice and does not modify it.
+// should hand work to a goroutine, and must not block. The scheduler keeps the slice and does not modify it.
 func (s *Scheduler) Wake(c Class, queue string, wakes ...func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

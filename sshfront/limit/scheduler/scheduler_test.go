@@ -47,6 +47,16 @@ func TestQueuesAreFIFOAndServedRoundRobin(t *testing.T) {
 	}
 }
 
+func TestQueueDoesNotWriteToCallersSlice(t *testing.T) {
+	var qs queueSet
+	kept := []func(){func() {}, nil}
+	qs.add("a", kept[:1])
+	qs.add("a", []func(){func() {}})
+	if kept[1] != nil {
+		t.Error("the queue has appended to the caller's slice")
+	}
+}
+
 // Each woken goroutine blocks forever, like the goroutine of a stuck client. All of them must run, but only a few may
 // be runnable at once.
 func TestMassWakeUpKeepsRunQueueShort(t *testing.T) {

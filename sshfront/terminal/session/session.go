@@ -24,6 +24,8 @@ import (
 const (
 	readSize  = 1 << 10
 	maxOutbox = 64 << 10 // input is paused while more output bytes than this are pending
+
+	firstWakeUp = 1 // a new session counts as woken once, and its first iteration acknowledges that
 )
 
 // Session serves one user at a terminal, or one program. Its state is owned by the worker that runs the current
@@ -85,7 +87,7 @@ func New(h *Host, client *host.Client, conn Conn, ch Channel) *Session {
 	b.hostKeys = ch.HostKeys
 	b.inbox.workers = &h.workers
 	b.inbox.iterate = s.iterate
-	b.inbox.wakeUps.Store(1) // No wake-up may start an iteration before Start has queued the first.
+	b.inbox.wakeUps.Store(firstWakeUp) // No wake-up may start an iteration before Start has queued the first.
 
 	client.Identify()
 	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().OfUser(client.Identity()) })
@@ -163,7 +165,7 @@ func (s *Session) Start(exit func(status int)) {
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(wakeTimer) })
 	b.inbox.workers.submit(func() {
 		s.startLogin()
-		s.finishIteration(1)
+		s.finishIteration(firstWakeUp)
 	})
 }
 
@@ -215,7 +217,7 @@ func (s *Session) finishIteration(wakeUps int64) {
 	}
 	if b.lifecycle.isClosing() && (b.lifecycle.lingerUntil.IsZero() || b.queue.Idle()) {
 		s.end()
-		return
+		return // The wake-ups stay unacknowledged, so no further iteration starts.
 	}
 	s.armTimer()
 	if s.canReadInput() {

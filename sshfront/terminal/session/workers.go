@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// workerPool runs functions in order of arrival, on as few goroutines as the cores can use. An idle session therefore
-// keeps no large stack, and a message for a thousand terminals does not wake a thousand goroutines.
+// workerPool runs functions in order of arrival. It has about one goroutine for each core, and one for each function
+// that blocks. An idle session therefore keeps no large stack, and a message for a thousand terminals does not wake a
+// thousand goroutines.
 //
 // A function may block indefinitely without delaying the others. While functions are queued, a spare worker is always
 // runnable, and Go runs it as soon as a core is free. A worker exits when the queue is empty. The zero value is ready

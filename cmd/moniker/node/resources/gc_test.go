@@ -1,10 +1,15 @@
 package resources
 
 import (
+	"os"
+	"os/exec"
 	"runtime"
 	"runtime/metrics"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"moniker/test/support/long"
 )
 
 const mib = 1 << 20
@@ -58,6 +63,45 @@ func TestOnlyMemoryOfBurstIsTrimmed(t *testing.T) {
 	}
 }
 
+func readGCPercent() uint64 {
+	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(percent)
+	return percent[0].Value.Uint64()
+}
+
+// The test runs in a process of its own, because the tuning never ends.
+func TestIdleProcessFallsToLowestGCPercent(t *testing.T) {
+	long.Only(t, "it waits for the tuner's timer")
+	const aloneEnv = "MONIKER_TEST_ALONE"
+	if os.Getenv(aloneEnv) == "" {
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	TuneGC()
+	deadline := time.After(time.Minute)
+	for readGCPercent() != minGCPercent {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-deadline:
+			t.Fatalf("the percentage of an idle process stays at %d", readGCPercent())
+		}
+	}
+}
+
+func TestCallbackFollowsEachCollection(t *testing.T) {
+	var calls atomic.Int64
+	callAfterEachCollection(func() { calls.Add(1) })
+	for end := time.Now().Add(time.Minute); calls.Load() < 3; runtime.GC() {
+		if time.Now().After(end) {
+			t.Fatalf("the function is called only %d times", calls.Load())
+		}
+	}
+}
+
 var garbage []byte
 
 // The test calls the tuner in place of its timer and of the collector.
@@ -67,9 +111,7 @@ func TestTunerFollowsBurstsAndCrowds(t *testing.T) {
 	tuner := &gcTuner{memoryLimit: unlimited}
 	expect := func(when string, want uint64) {
 		t.Helper()
-		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		metrics.Read(percent)
-		if got := percent[0].Value.Uint64(); got != want {
+		if got := readGCPercent(); got != want {
 			t.Errorf("%s: %d %%, want %d %%", when, got, want)
 		}
 	}
