@@ -53,7 +53,7 @@ func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * unauthen
 // A burst of logins should complete one by one, and not all at the end. A handshake that is past its key exchange
 // therefore has priority. The other connections wait in two queues that take turns, one for the server's version and
 // one for the key exchange. Each queue grants slots round-robin by address, regardless of how many connections each
-// address has. A flood in one queue therefore at most doubles the slots for which the other queue waits.
+// address has. A flood in one queue therefore gets at most every second slot without priority.
 //
 // When there are too many connections, either an unauthenticated connection is evicted or the new one is refused.
 // Time spent waiting for a slot does not count as stalling. The victim is selected as follows:

@@ -9,7 +9,7 @@ import (
 // that blocks. An idle session therefore keeps no large stack, and a message for a thousand terminals does not wake a
 // thousand goroutines.
 //
-// A function may block indefinitely without delaying the others. While functions are queued, a spare worker is always
+// A function may block indefinitely without stopping the others. While functions are queued, a spare worker is always
 // runnable, and Go runs it as soon as a core is free. A worker exits when the queue is empty. The zero value is ready
 // to use.
 type workerPool struct {

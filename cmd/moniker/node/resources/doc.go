@@ -4,7 +4,7 @@
 // A process lets garbage grow in proportion to its allocation rate, from a fifth of the memory in use to four times
 // that memory. A node with a busy chat therefore keeps little garbage, and a replay or a restore is not slowed down.
 // Garbage is limited to 256 MiB or half of the memory in use, whichever is more, and to a third while a crowd logs in.
-// A few seconds after a burst, it returns the burst's memory to the OS.
+// A few seconds after a burst, the process returns the burst's memory to the OS.
 //
 // Under a cgroup limit or `ulimit -d`, the node collects at half of the limit, or at 1.5 times the memory in use if
 // that is more. Setting GOGC disables the tuning.

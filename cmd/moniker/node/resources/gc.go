@@ -66,7 +66,7 @@ func (t *gcTuner) adjustToCollection() {
 }
 
 // endWindow begins the next window. If a burst has left memory behind, it returns that memory at once, because the
-// runtime would need several collections for that. The lower percentage would cause the first of them anyway.
+// runtime would need several collections for that. That costs one collection, and a core while the pages are released.
 func (t *gcTuner) endWindow() {
 	t.mu.Lock()
 	now := readProcessStats()

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
 	"testing"
@@ -82,6 +83,9 @@ func TestIdleProcessFallsToLowestGCPercent(t *testing.T) {
 		return
 	}
 	TuneGC()
+	if got := readGCPercent(); got != maxGCPercent {
+		t.Errorf("a process starts with %d %%", got)
+	}
 	deadline := time.After(time.Minute)
 	for readGCPercent() != minGCPercent {
 		select {
@@ -89,6 +93,15 @@ func TestIdleProcessFallsToLowestGCPercent(t *testing.T) {
 		case <-deadline:
 			t.Fatalf("the percentage of an idle process stays at %d", readGCPercent())
 		}
+	}
+}
+
+func TestCollectionSetsSoftMemoryLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	tuner := &gcTuner{memoryLimit: 1024 * mib}
+	tuner.adjustToCollection()
+	if got := debug.SetMemoryLimit(-1); got != 512*mib {
+		t.Errorf("the soft limit is %d bytes", got)
 	}
 }
 

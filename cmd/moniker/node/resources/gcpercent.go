@@ -7,7 +7,7 @@ import "time"
 // spends the same small share of its time in collections, whatever its size and its load.
 const (
 	gcWindow      = 2 * time.Second // the allocation rate is measured over this time
-	percentPerMiB = 10              // for each whole MiB in a window; finer steps would often stop the world
+	percentPerMiB = 10              // for each whole MiB that is allocated in a window
 
 	minGCPercent     = 20
 	maxGCPercent     = 400
