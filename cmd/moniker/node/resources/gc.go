@@ -48,10 +48,9 @@ func WatchConnections(count func() int64) { countConnections.Store(&count) }
 type gcTuner struct {
 	memoryLimit int64
 
-	mu      sync.Mutex
-	percent uint64       // the current target percentage
-	start   processStats // at the start of the current window
-	last    activity     // of the previous window
+	mu    sync.Mutex
+	start processStats // at the start of the current window
+	last  activity     // of the previous window
 }
 
 // adjustToCollection reacts to a burst before its window has ended, and adjusts the soft memory limit.
@@ -72,20 +71,18 @@ func (t *gcTuner) endWindow() {
 	now := readProcessStats()
 	t.last = now.since(t.start)
 	t.start = now
-	t.setPercentLocked(now)
-	trim := now.shouldTrim(t.percent)
+	percent := t.setPercentLocked(now)
 	t.mu.Unlock()
-	if trim {
+	if now.shouldTrim(percent) {
 		debug.FreeOSMemory()
 	}
 }
 
-func (t *gcTuner) setPercentLocked(now processStats) {
+// setPercentLocked sets the collector's target percentage, and returns it.
+func (t *gcTuner) setPercentLocked(now processStats) uint64 {
 	percent := targetGCPercent(now.used, t.last.merge(now.since(t.start)))
-	if percent != t.percent {
-		t.percent = percent
-		debug.SetGCPercent(int(percent))
-	}
+	debug.SetGCPercent(int(percent))
+	return percent
 }
 
 // processStats is one reading of what the tuning depends on.
