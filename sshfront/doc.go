@@ -141,6 +141,7 @@
 //	liveness.go   sends keepalives, which also confirm reads; suspension.go waits for silent clients
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
+//	packets.go    splits all output into small SSH packets
 //	resume.go     handles the requests of moniker chat, whose terminals outlive a node
 //	hostkeys.go   offers a new host key to clients, and tracks which of them learn it
 //	bans.go       ends sessions when a network is banned

@@ -4,8 +4,8 @@
 //
 // A server calls Admit for each connection and hands it to the SSH library through Conn, which lets the library work
 // only while the connection holds a slot. The server calls Authenticated when the handshake has completed, and Leave
-// when the connection has ended. The rules are described in admission.go. Behind a load balancer, ReadProxyHeader
-// gives the client's address.
+// when the connection has ended. The rules are described in admission.go, and fairqueue.go lets the waiting addresses
+// take turns. Behind a load balancer, ReadProxyHeader gives the client's address.
 package gate
 
 import (
