@@ -22,13 +22,14 @@ func TestGCPercentFollowsAllocationRate(t *testing.T) {
 		activity activity
 		want     uint64
 	}{
-		{"idle", 4 * mib, activity{}, 20},
-		{"a large room that talks slowly", 50 * mib, activity{allocated: 5 * mib / 2}, 20},
-		{"a busy room", 16 * mib, activity{allocated: 9 * mib}, 90},
+		{"idle", 4 * mib, activity{}, 100},
+		{"a large room that talks slowly", 50 * mib, activity{allocated: 5 * mib / 2}, 100},
+		{"a busy room", 16 * mib, activity{allocated: 18 * mib}, 180},
 		{"a replay", 16 * mib, activity{allocated: 200 * mib}, 400},
 		{"a replay of a large state", 128 * mib, activity{allocated: 200 * mib}, 200},
 		{"a replay of a huge state", 4096 * mib, activity{allocated: 200 * mib}, 50},
-		{"a crowd", 16 * mib, activity{allocated: 200 * mib, crowdArrives: true}, 33},
+		{"an idle node with a huge state", 4096 * mib, activity{}, 50},
+		{"a crowd", 16 * mib, activity{allocated: 200 * mib, crowdArrives: true}, 50},
 	} {
 		if got := targetGCPercent(c.used, c.activity); got != c.want {
 			t.Errorf("%s: %d %%, want %d %%", c.name, got, c.want)
@@ -53,10 +54,10 @@ func TestOnlyMemoryOfBurstIsTrimmed(t *testing.T) {
 		percent uint64
 		want    bool
 	}{
-		{"after a burst", processStats{used: 50 * mib, spare: 100 * mib}, 20, true},
+		{"after a burst", processStats{used: 50 * mib, spare: 200 * mib}, 100, true},
 		{"during a burst", processStats{used: 50 * mib, spare: 200 * mib}, 400, false},
-		{"a steady load", processStats{used: 50 * mib, spare: 15 * mib}, 20, false},
-		{"a small node", processStats{used: 4 * mib, spare: 6 * mib}, 20, false},
+		{"a steady load", processStats{used: 50 * mib, spare: 60 * mib}, 100, false},
+		{"a small node", processStats{used: 2 * mib, spare: 6 * mib}, 100, false},
 	} {
 		if got := c.stats.shouldTrim(c.percent); got != c.want {
 			t.Errorf("%s: %v", c.name, got)

@@ -9,14 +9,14 @@ const (
 	gcWindow      = 2 * time.Second // the allocation rate is measured over this time
 	percentPerMiB = 10              // for each whole MiB that is allocated in a window
 
-	minGCPercent     = 20
+	minGCPercent     = 100 // with less, collections delay more than one message in 100 in a large room
 	maxGCPercent     = 400
 	maxGarbageBytes  = 256 << 20 // limits the percentage of a large heap
 	largeHeapPercent = 50        // applies even if it exceeds maxGarbageBytes
 
 	// crowdGCPercent applies while a crowd logs in. Go never moves objects, so the connections' objects would otherwise
 	// be scattered over the pages of the logins' garbage, and keep those pages for as long as the users stay.
-	crowdGCPercent = 33
+	crowdGCPercent = 50
 )
 
 // activity is what the process has done in one gcWindow.
