@@ -122,7 +122,8 @@
 //
 // A node's own memory is its RssAnon, as a mean over the nodes and over a room's first load. The memory of a connection
 // is the growth of all nodes beyond idle nodes without users, divided by the users. If a node has finished only a few
-// garbage collections during a load, its memory and p99 are not yet steady. Raise -seconds in that case.
+// garbage collections during a load, its memory and p99 are not yet steady. Raise -seconds in that case. An idle node
+// returns the garbage of its start only slowly, so the memory of a connection is too low unless -seconds is at least 8.
 //
 // The capacity is the highest rate with a p99 under 250 ms and no lost delivery, to within a tenth. Each try lasts twice
 // -seconds. The first run doubles the rate and then bisects, and a later run begins at the previous result. The search
