@@ -181,7 +181,7 @@ func (b *bench) measureRoomOn(s comparedServer, room comparedRoom) (result, erro
 }
 
 // measureEmpty returns the own memory of a server without users, after a pause in which it can return the garbage of
-// its start. That takes this release 4 s, so each server is measured once.
+// its start. That is slow, so each server is measured once.
 func (b *bench) measureEmpty(g *processGroup, s comparedServer) (mib float64, err error) {
 	earlier := b.earlierRuns(s, "empty")
 	if earlier.emptyMiB == 0 {

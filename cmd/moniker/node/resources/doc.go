@@ -4,7 +4,7 @@
 // A process lets garbage grow in proportion to its allocation rate, to between one and four times the memory in use.
 // A chat therefore needs little memory, and a replay or a restore is not slowed down. Garbage is limited to 256 MiB or
 // half of the memory in use, whichever is more. While a crowd logs in, the limit is half of the memory in use.
-// A few seconds after a burst, the process returns the burst's memory to the OS.
+// If a burst leaves over twice the permitted garbage behind, the process returns it to the OS a few seconds later.
 //
 // Under a cgroup limit or `ulimit -d`, the node collects at half of the limit, or at 1.5 times the memory in use if
 // that is more. Setting GOGC disables the tuning.

@@ -3,8 +3,8 @@ package resources
 import "time"
 
 // A collection takes time in proportion to the memory in use, and delays the messages of that moment. The garbage that
-// may accumulate, as a percentage of that memory, is therefore proportional to the allocation rate. The process then
-// spends the same small share of its time in collections, whatever its size and its load.
+// may accumulate, as a percentage of that memory, is therefore proportional to the allocation rate. Between the limits
+// below, the process then spends the same small share of its time in collections.
 const (
 	gcWindow      = 2 * time.Second // the allocation rate is measured over this time
 	percentPerMiB = 10              // for each whole MiB that is allocated in a window
