@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
 	"moniker/sshfront/chat/chathistory"
+	"moniker/sshfront/chat/lookup"
 	"moniker/sshfront/text/lang"
 )
 
@@ -25,7 +26,7 @@ func (a Actor) CheckNickOwner(action string, current lease.Status) error {
 	}
 	reason := lang.New("Not sent, because the nickname %s has passed to another user, with the key %s. "+
 		"If you mean that user, ask them to send you a DM as %[1]s first.", current.Display, id.Short(current.Owner))
-	if !fsm.Query(a.View, func(st *fsm.State) bool { return HasRegisteredNick(st, a.Who) }) {
+	if !fsm.Query(a.View, func(st *fsm.State) bool { return lookup.HasRegisteredNick(st, a.Who) }) {
 		reason = lang.New("%s To get that DM while you are offline, run with this key: echo /register | ssh -T %s@HOST",
 			reason, a.Nick.Display)
 	}

@@ -89,8 +89,9 @@ const helpExamples = `  ssh -p 2222 alice@chat1 send lobby hello
   ssh -p 2222 alice@chat1 tail -n 20 lobby
 `
 
-const readHelp = `ROOM is a room that you are in. The # may be left out, because a shell takes it
-for a comment. @NAME stands for your DM with NAME. Times are UTC.`
+const readHelp = `ROOM is a room that you are in, or an open room, which only tail -f needs you to
+join. The # may be left out, because a shell takes it for a comment. @NAME
+stands for your DM with NAME. Times are UTC.`
 
 func findCommand(name string) (commandSpec, bool) {
 	all := commandSpecs()

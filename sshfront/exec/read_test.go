@@ -85,7 +85,7 @@ func TestNonMemberCannotReadRoom(t *testing.T) {
 	for _, c := range []struct{ command, want string }{
 		{"tail ops", "There is no room #ops that you can see."},
 		{"tail nowhere", "There is no room #nowhere that you can see."},
-		{"history open", "You are not in #open."},
+		{"tail -f open", "You are not in #open."},
 		{"tail @nobody", "No user has the nickname nobody."},
 		{"whois nobody", "No user has the nickname nobody."},
 	} {

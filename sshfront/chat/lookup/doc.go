@@ -1,4 +1,5 @@
-// Package lookup finds users in the state: the owner of a nickname, and the users who are connected.
+// Package lookup finds users in the state: the owner of a nickname, the users who are connected, and those to whom a
+// room is open.
 //
 // A function that takes the state needs its caller to hold the state's lock. A function that takes a View locks the
 // state for one group of sessions at a time, so its caller must not hold that lock. Lists iterate over sessions,

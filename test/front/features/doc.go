@@ -1,9 +1,12 @@
 // Package features tests features that span several packages of the front end, through an SSH server:
 //
+//	call_*_test.go         what a caller learns about whom the call alerts, also after a move and in focus mode
 //	exact_text_test.go     pasted commands and output reach each reader as they were sent
 //	guests_test.go         users without a key
+//	handover_test.go       a change of shift in a room that has a bot
 //	newcomers_test.go      habits from IRC and from other terminals, and reserved nicknames
 //	offline_user_test.go   messages to users who are offline
+//	open_room_test.go      commands that read an open room without joining it
 //	own_roll_test.go       the roll that a terminal prints after its user's call
 //	read_position_test.go  when read positions advance, and how they reach other sessions
 //	roll_coming_test.go    how the roll lists users who have tapped the button on their phone
