@@ -36,7 +36,8 @@ text, with its quotes. Without TEXT, or with -, standard input is sent: in
 messages of complete lines, without colours, and shown without formatting.
 An empty TEXT is refused. A room that is open to you is joined at the first
 message. If NAME has passed to another user since your last DM, the message is
-refused until that user writes to you.`,
+refused until that user writes to you. With --call, the exit status is 1 if the
+call may alert nobody, although the text is sent.`,
 		},
 		{
 			name: "tail", args: "[-f] [-n N] ROOM", summary: "show the last messages; -f follows",

@@ -71,7 +71,7 @@ func userCommands() []Command {
 			Help: "show who has answered a call (@all), and who is missing. An answer is a reaction to the call, a message in " +
 				"its room, a DM to you, or joining or writing in a room that it names. Those who have only tapped the button " +
 				"on their phone, or typed /me is coming, are listed as coming. Without ROOM, it shows your own call of the " +
-				"last hour, in any room, or else the call of this room",
+				"last hour, or else this room's call of that hour, or else the newest call in your rooms",
 			Run:      runRollcall,
 			Complete: completeOwnRoom,
 		},

@@ -3,6 +3,7 @@ package mention_test
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -121,9 +122,13 @@ func TestCallerLearnsWhyUserIsNotAlerted(t *testing.T) {
 			exit, _, got := server.ExecWithInput("alice", "send --call @"+to, "wake up")
 			sent := messagesOfAliceTo(f, to)
 			wantExit := 0
-			if !isCall {
+			switch {
+			case !isCall:
 				wantExit = 1
 				note += "\nmoniker: the text was sent, but it has called nobody."
+			case !strings.HasPrefix(note, "Called"):
+				wantExit = 1
+				note += "\nmoniker: the text was sent, but the call may have alerted nobody."
 			}
 			if exit != wantExit || got != "moniker: "+note+"\n" || sent[len(sent)-1].Call != isCall {
 				t.Errorf("exit %d with %q and %+v, want %q", exit, got, sent[len(sent)-1], note)

@@ -34,7 +34,7 @@ func TestCallerIsWarnedAndGetsRollAfterMoveToAnotherNode(t *testing.T) {
 		n.move(alice, "n1", "n2")
 		n.pushes.Store(pushstate.Failing)
 		alice.WaitForText("Phone dave.")
-		alice.WaitForText("Phone them: dave, erin.")
+		alice.WaitForText("Phone them: dave,")
 		countRolls := func() int { return strings.Count(alice.Out.String(), "0 of 4 have answered") }
 		n.Wait(time.Minute)
 		n.AssertEqual("rolls", countRolls(), 2)
@@ -50,7 +50,7 @@ func TestIdleTerminalStaysIdleAfterMoveToAnotherNode(t *testing.T) {
 		erin := n.startChat("erin")
 		n.Wait(6 * time.Minute)
 		n.move(erin, "n1", "n2")
-		n.RunCommand("send --call @erin wake up").AssertExited(0, "so phone them")
+		n.RunCommand("send --call @erin wake up").AssertExited(1, "so phone them")
 
 		erin.Type("x")
 		n.WaitIdle()
@@ -61,6 +61,6 @@ func TestIdleTerminalStaysIdleAfterMoveToAnotherNode(t *testing.T) {
 		n.Wait(6 * time.Minute)
 		erin.MakeNodeReachable("n2")
 		n.Wait(time.Minute)
-		n.RunCommand("send --call @erin once more").AssertExited(0, "erin is away")
+		n.RunCommand("send --call @erin once more").AssertExited(1, "erin is away")
 	})
 }

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	pushesFail    = `No phone rings, because pushes to the ntfy server fail\.`
+	pushesFail    = `Pushes to the ntfy server fail, so phones may stay silent\.`
 	pushesLimited = `Phones may ring late or not at all, because the limit of the ntfy server is reached\.`
+	alertedNobody = `moniker: the text was sent, but the call may have alerted nobody\.$`
 )
 
 // night is a team in #ops. bob and carol are at their terminals, and dave and erin are offline. dave has push. The
@@ -76,17 +77,21 @@ func TestCallerLearnsStateOfNodeThatPushes(t *testing.T) {
 		{pushstate.Off, called + `dave, erin\.`, ofDave, `0 of 4`, `\]`},
 		{pushstate.Unknown, called + `dave, erin\.`, ofDave, `0 of 4`, `\]`},
 		{
-			pushstate.Failing, pushesFail + ` Phone them: dave, erin\. moniker: To see`, pushesFail + ` Phone dave\.$`,
+			pushstate.Failing, pushesFail + ` Phone them: dave, erin\. moniker: To see`, pushesFail + ` Phone dave\.`,
 			pushesFail + ` Phone them: dave, erin\. 0 of 4`, `"pushes":"failing"`,
 		},
 		{
-			pushstate.Limited, pushesLimited + ` Phone them: dave, erin\. moniker: To see`, pushesLimited + ` Phone dave\.$`,
+			pushstate.Limited, pushesLimited + ` Phone them: dave, erin\. moniker: To see`, pushesLimited + ` Phone dave\.`,
 			pushesLimited + ` Phone them: dave, erin\. 0 of 4`, `"pushes":"limited"`,
 		},
 	} {
 		withNight(t, string(c.pushes), c.pushes, func(n *night) {
 			n.RunCommand("send --call ops db2 is down").AssertExited(0, "^moniker: "+c.room)
-			n.RunCommand("send --call @dave wake up").AssertExited(0, "^moniker: "+c.direct)
+			if direct := n.RunCommand("send --call @dave wake up"); c.pushes == pushstate.Working {
+				direct.AssertExited(0, "^moniker: "+c.direct)
+			} else {
+				direct.AssertExited(1, "^moniker: "+c.direct+".* "+alertedNobody)
+			}
 			n.RunCommand("rollcall ops").AssertExited(1, "^"+c.roll)
 			n.RunCommand("rollcall --json ops").AssertExited(1, c.json+"}$")
 		})
@@ -163,11 +168,11 @@ func TestTerminalWarnsWhenPushesFailAfterCallOfOneUser(t *testing.T) {
 	} {
 		withNight(t, c.name, c.atAnswer, func(n *night) {
 			alice := n.enter("terminal", "/call dave wake up", "/call dave please")
-			before := strings.Count(alice.Text(), "fail. Phone dave.")
+			before := strings.Count(alice.Text(), "silent. Phone dave.")
 			c.then(n)
 			n.pushes.Store(pushstate.Failing)
 			n.Wait(time.Second)
-			n.AssertEqual("warnings", strings.Count(alice.Text(), "fail. Phone dave.")-before, c.warnings)
+			n.AssertEqual("warnings", strings.Count(alice.Text(), "silent. Phone dave.")-before, c.warnings)
 		})
 	}
 }
@@ -175,7 +180,7 @@ func TestTerminalWarnsWhenPushesFailAfterCallOfOneUser(t *testing.T) {
 func TestCallerReadsInChineseThatPushesFail(t *testing.T) {
 	withNight(t, "zh", pushstate.Failing, func(n *night) {
 		alice := n.enter("terminal", "/set lang zh", "@all db2 is down", "/call dave wake up")
-		alice.AssertShown("没有手机会响铃。 ?请给这些人打电话：dave、erin。", "没有手机会响铃。 ?请给 dave 打电话。")
+		alice.AssertShown("手机可能不会响铃。 ?请给这些人打电话：dave、erin。", "手机可能不会响铃。 ?请给 dave 打电话。")
 	})
 }
 
@@ -186,7 +191,7 @@ func TestOnlyTerminalThatIsNotIdleCountsAsAlerting(t *testing.T) {
 			n.attachFor("carol", purpose)
 			n.ApplyAsUser("carol", fsm.SetIdle{Idle: true})
 			n.RunCommand("send --call ops db2 is down").AssertExited(0, `phone them: carol, erin\.`)
-			n.RunCommand("send --call @erin wake up").AssertExited(0, `erin is not at a terminal and has no push, so phone them\.`)
+			n.RunCommand("send --call @erin wake up").AssertExited(1, `erin is not at a terminal and has no push, so phone them\.`)
 			n.Attach("carol")
 			n.RunCommand("send --call @carol wake up").AssertExited(0, `Called carol\.`)
 		})
@@ -198,9 +203,9 @@ func TestCallerPhonesOnlyThoseWhomNoCallRings(t *testing.T) {
 	withNight(t, "outside", pushstate.Working, func(n *night) {
 		n.JoinRoom("alice", "inc")
 		n.JoinRoom("bob", "inc")
-		n.RunCommand("send --call inc failover").AssertExited(0, `^moniker: Called 1 member, out of 4 who should answer\. `+
+		n.RunCommand("send --call inc failover").AssertExited(0, `^moniker: Called 1 member\. `+
 			`Nothing alerts these, so phone them: erin\. moniker: This call does not ring carol, dave\. Call them in #lobby, or`)
-		n.RunCommand("rollcall inc").AssertExited(1, "^0 of 4 ")
+		n.RunCommand("rollcall inc").AssertExited(1, `^0 of 1 .* Missing: bob\.$`)
 
 		n.ApplyAsUser("alice", fsm.SetPrivate{Room: "#inc", On: true})
 		n.ApplyAsUser("alice", fsm.Invite{Room: "#inc", Who: testkey.ID("dave")})
@@ -219,8 +224,8 @@ func TestTeamCallNamesEverybodyToPhone(t *testing.T) {
 		}
 		n.ApplyAdmin(fronttest.TeamCommands(names[5:]...)...)
 		want := "Phone them: " + strings.Join(names[3:], ", ") + `\.`
-		n.RunCommand("send --call ops db2 is down").AssertExited(0, want)
-		n.RunCommand("rollcall ops").AssertExited(1, want)
+		n.RunCommand("send --call lobby db2 is down").AssertExited(0, want)
+		n.RunCommand("rollcall lobby").AssertExited(1, want)
 	})
 }
 
@@ -230,4 +235,34 @@ func TestWhoisShowsPhoneNumberOfOfflineColleague(t *testing.T) {
 		n.Cluster.AdvanceAndRenew(id.Hour) // longer than the grace period
 		n.enter("terminal", "/whois erin").AssertShown(`\+1 555 0199`)
 	})
+}
+
+func TestSendCallFailsOnlyIfItMayAlertNobody(t *testing.T) {
+	const nobody = `This call has alerted nobody\. Nothing alerts these, so phone them: erin\.`
+	for _, c := range []struct {
+		name    string
+		pushes  pushstate.State
+		members []string
+		status  int
+		output  string
+	}{
+		{"one phone", pushstate.Working, []string{"dave", "erin"}, 0, `Called 2 members\.`},
+		{"one terminal while pushes fail", pushstate.Failing, []string{"bob", "dave"}, 0, pushesFail},
+		{"one terminal without ntfy", pushstate.Off, []string{"bob", "erin"}, 0, `Called 2 members\.`},
+		{"no push", pushstate.Working, []string{"erin"}, 1, nobody + ".*" + alertedNobody},
+		{"pushes fail", pushstate.Failing, []string{"dave"}, 1, pushesFail + ".*" + alertedNobody},
+		{"pushes are limited", pushstate.Limited, []string{"dave"}, 1, pushesLimited + ".*" + alertedNobody},
+		{"no other member", pushstate.Working, nil, 1, "This called nobody.*" + alertedNobody},
+	} {
+		withNight(t, c.name, c.pushes, func(n *night) {
+			n.Attach("alice") // The caller's own terminal does not count.
+			for _, name := range append(c.members, "alice") {
+				n.JoinRoom(name, "pager")
+			}
+			n.RunCommand("send --call --id 7 pager db2 is down").AssertExited(c.status, "^moniker: "+c.output)
+			n.RunCommand("send --call --id 7 pager db2 is down").AssertExited(c.status, "skipped 1 message")
+			n.AssertEqual("messages", n.TextsPostedByAlice("pager"), []string{"db2 is down"})
+			n.RunCommand("send pager @all a drill").AssertExited(0, c.output[:10])
+		})
+	}
 }

@@ -11,6 +11,7 @@
 //	read_position_test.go  when read positions advance, and how they reach other sessions
 //	roll_coming_test.go    how the roll lists users who have tapped the button on their phone
 //	roll_random_test.go    the roll call, compared with roll_model_test.go after the actions of roll_scenario_test.go
+//	roll_storm_test.go     the roll of a bot's calls
 //	scheduling_test.go     which work waits for the scheduler
 //	search_test.go         /search and the search command
 //	tap_test.go            how the interfaces show a tap, and that it marks nothing as read

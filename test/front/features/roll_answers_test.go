@@ -1,12 +1,15 @@
 package features
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/fsm/users"
 	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
@@ -114,6 +117,77 @@ func TestRollcallWithoutRoomPrefersOwnCall(t *testing.T) {
 	})
 }
 
+func TestRollcallWithoutRoomFindsCallOfOthersInAnotherRoom(t *testing.T) {
+	withNight(t, "choice", pushstate.Working, func(n *night) {
+		n.CreateVaultRoom()
+		want := func(call string) {
+			n.Helper()
+			n.enter("terminal", "/rollcall").AssertShown(`have answered ` + call)
+		}
+		n.call("bob", "#spare")
+		want(`bob's call of [^#]* in #spare`)
+
+		n.call("bob", "#ops")
+		n.call("carol", "#spare")
+		want(`bob's call of [^#]* in #ops`) // alice is in #ops
+
+		n.Cluster.AdvanceAndRenew(id.Hour)
+		n.call("bob", "#vault")
+		want(`carol's call of [^#]* in #spare`)
+	})
+}
+
+func TestMessageOfSendIsNoAnswerButThatOfEveryOtherInterfaceIs(t *testing.T) {
+	for _, iface := range fronttest.Interfaces {
+		if !iface.HasAbilities(fronttest.CanPost) {
+			continue
+		}
+		withNight(t, iface.Name, pushstate.Working, func(n *night) {
+			n.Attach("alice") // She is present, so only the message's key decides.
+			n.call("bob", "#ops")
+			n.ApplyAsUser("alice", fsm.SetPush{Value: "on", Topic: "topic-of-alice"}) // A bot's login leaves her on the roll.
+			n.PrepareClient(iface, "ops").Do(fronttest.CanPost, "here")
+			n.AssertEqual("her messages", n.TextsPostedByAlice("ops"), []string{"here"})
+			want := `"answered":\["alice"\]`
+			if strings.HasPrefix(iface.Name, "send") {
+				want = `"answered":\[\]`
+			}
+			n.RunCommand("rollcall --json ops").AssertExited(1, want)
+		})
+	}
+}
+
+func TestKeysOfSendAreToldFromThoseOfBots(t *testing.T) {
+	withNight(t, "keys", pushstate.Working, func(n *night) {
+		n.Attach("alice")
+		n.ApplyAsUser("alice", fsm.SetPush{Value: "on", Topic: "topic-of-alice"})
+		want := func(answered string) {
+			n.Helper()
+			n.RunCommand("rollcall --json ops").AssertExited(1, `"answered":\[`+answered+`\]`)
+		}
+		bot := n.Open(fronttest.InterfaceByName("bot"), n.MustDial(), "ops")
+		for _, request := range []string{`{"do":"say","room":"#ops","text":"here"}`, `{"do":"say","id":"7","room":"#ops","text":"here"}`} {
+			n.call("bob", "#ops")
+			bot.Input(request + "\n")
+			n.WaitIdle()
+			want(`"alice"`)
+		}
+
+		n.call("bob", "#ops")
+		n.RunCommand("send --id build-214 ops done").AssertExited(0, "")
+		want("")
+
+		job := n.Open(fronttest.InterfaceByName("send from a pipe"), n.MustDial(), "spare")
+		job.Input(strings.Repeat("a line of a log\n", users.MaxKeyedPosts))
+		n.Wait(2 * time.Minute)
+		n.AssertEqual("messages that push out the key", len(n.TextsPostedByAlice("spare")), users.MaxKeyedPosts)
+		want("")
+
+		n.Post("alice", "ops", "here")
+		want(`"alice"`)
+	})
+}
+
 func TestStormOfAlertsDoesNotHidePersonsCall(t *testing.T) {
 	withNight(t, "storm", pushstate.Working, func(n *night) {
 		n.ApplyAdmin(fsm.MarkBot{Who: testkey.ID("carol"), Bot: true})
@@ -129,6 +203,6 @@ func TestStormOfAlertsDoesNotHidePersonsCall(t *testing.T) {
 
 		n.Cluster.AdvanceAndRenew(15 * id.Minute)
 		alice.Do(fronttest.CanPost, "/rollcall")
-		alice.AssertShown(`0 of 4 have answered carol's call`)
+		alice.AssertShown(`0 of 4 have answered the calls of carol`)
 	})
 }

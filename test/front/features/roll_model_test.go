@@ -170,6 +170,8 @@ func (m *rollModel) isOnRoll(u *modelUser, call *deed) (bool, string) {
 		return false, "invited to an open room"
 	case !r.members[u] && !invited && !onTeam:
 		return false, "stranger"
+	case !r.members[u] && !r.private && !r.isPermanent() && m.hasOtherPerson(call):
+		return false, "team member outside the open room"
 	case u.bot:
 		return false, "bot"
 	case u.banned:
@@ -180,12 +182,21 @@ func (m *rollModel) isOnRoll(u *modelUser, call *deed) (bool, string) {
 		return true, "never logged in"
 	case !r.members[u] && r.private:
 		return true, "invited"
+	case !r.members[u] && r.isPermanent():
+		return true, "team member outside a room for all"
 	case !r.members[u]:
-		return true, "team member outside the room"
+		return true, "team member outside a room without people"
 	case !onTeam:
 		return true, "member outside the team"
 	}
 	return true, "member"
+}
+
+// hasOtherPerson reports whether the room of a call has a person who can log in, besides the caller.
+func (m *rollModel) hasOtherPerson(call *deed) bool {
+	return slices.ContainsFunc(m.users, func(u *modelUser) bool {
+		return call.room.members[u] && u != call.who && !u.bot && m.mayLogIn(u)
+	})
 }
 
 // isAnswer reports whether a deed answers a call, and names the rule that decides it.
@@ -203,6 +214,8 @@ func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
 	case d.kind == deedDM:
 	case !d.room.members[asker] && d.room.private:
 		return false, "asker is not in the private room"
+	case d.room.bans(asker):
+		return false, "asker is banned from the room"
 	case d.kind == deedMessage && d.room.keepsNothing:
 		return false, "room keeps nothing"
 	case d.kind == deedJoin && d.room.isPermanent() && !m.wasMemberBefore(d, call.room):
@@ -213,6 +226,8 @@ func (m *rollModel) isAnswer(d, call *deed, asker *modelUser) (bool, string) {
 
 // isPermanent reports whether the cluster puts users into the room by itself.
 func (r *modelRoom) isPermanent() bool { return r.name == lobbyName || r.isDefault }
+
+func (r *modelRoom) bans(u *modelUser) bool { return r.banned[u] && !u.operator }
 
 // wasMemberBefore reports whether the user of a deed is in a room, and has been since before the deed.
 func (m *rollModel) wasMemberBefore(d *deed, r *modelRoom) bool {
@@ -317,10 +332,10 @@ func (m *rollModel) isIncomplete(call *deed) (may, must bool) {
 	return may, must
 }
 
-// visibleTo returns a copy of the model without the private rooms that a user is not in, without their deeds, and
-// without the DMs to others.
+// visibleTo returns a copy of the model without the private rooms that a user is not in, without the rooms that ban
+// them, without the deeds in those rooms, and without the DMs to others.
 func (m *rollModel) visibleTo(u *modelUser) *rollModel {
-	isHidden := func(r *modelRoom) bool { return r.private && !r.members[u] }
+	isHidden := func(r *modelRoom) bool { return r.private && !r.members[u] || r.bans(u) }
 	visible := *m
 	visible.rooms = maps.Clone(m.rooms)
 	maps.DeleteFunc(visible.rooms, func(_ string, r *modelRoom) bool { return isHidden(r) })

@@ -91,9 +91,10 @@ var rollCases = []string{
 	"missing: undone by an erasure", "missing: undone by a part", "missing: undone by a kick",
 	"missing: undone by a room ban", "missing: undone by a removal", "missing: undone by the room's end",
 
-	"listed: team member outside the room", "listed: invited", "listed: member outside the team", "listed: never logged in",
+	"listed: team member outside a room for all", "listed: team member outside a room without people",
+	"listed: invited", "listed: member outside the team", "listed: never logged in",
 	"left out: bot", "left out: banned", "left out: leaver", "left out: invited to an open room",
-	"left out: team member outside the private room",
+	"left out: team member outside the private room", "left out: team member outside the open room",
 
 	"chosen: own call", "chosen: own call is too old", "chosen: newest call is deleted", "chosen: older call by ID",
 	"roll: all have answered", "roll: asker is not the caller", "roll: a call would be too soon", "roll: slash command",

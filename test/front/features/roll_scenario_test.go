@@ -105,6 +105,7 @@ func (s *rollScenario) doRandomAction() {
 		{14, func() { s.callFrom(member, r) }},
 		{22, func() { s.post(member, r, fsm.Markdown) }},
 		{22, func() { s.join(user, r) }},
+		{10, func() { s.visitNamedRoom() }},
 		{14, func() { s.react() }},
 		{5, func() { s.removeReaction() }},
 		{10, func() { s.deleteMessage() }},
@@ -147,6 +148,29 @@ func (s *rollScenario) doRandomAction() {
 			return
 		}
 		n -= a.weight
+	}
+}
+
+// visitNamedRoom lets a member of a called room enter a room that the call names, and perhaps write there or lose it
+// again. Separate actions rarely do that for a user who is on the roll.
+func (s *rollScenario) visitNamedRoom() {
+	call := s.pickCall()
+	if call == nil || len(call.names) == 0 {
+		return
+	}
+	u := s.pickMember(call.room)
+	r := s.rooms[pickOne(s, call.names)]
+	s.rejoin(u, r)
+	if s.oneIn(3) {
+		s.post(u, r, fsm.Markdown)
+	}
+	switch s.random.IntN(6) {
+	case 0:
+		s.part(u, r)
+	case 1:
+		s.kick(u, r)
+	case 2:
+		s.toggleRoomBan(u, r)
 	}
 }
 
