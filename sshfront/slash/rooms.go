@@ -83,7 +83,7 @@ func roomCommands() []Command {
 				return args != "" && word != "off"
 			},
 			Help: "show only the current room or DM, or ROOM, or your DM with NAME. Messages elsewhere, also those to you, are " +
-				"only counted above the prompt, and nothing rings. /focus off ends it, and so does going elsewhere",
+				"only counted above the prompt, except calls. /focus off ends it, and so does going elsewhere",
 			Run: runSlashFocus,
 			Complete: func(c Call, before, word string) []string {
 				if strings.HasPrefix(word, "@") {

@@ -114,7 +114,7 @@ func (t *Timeline) printableMessages(p mention.Place, kind arrivalKind) (all []d
 }
 
 // missedInOtherPlaces returns the messages from other places that the terminal would have shown had it stayed
-// connected. After an absence, it omits messages addressed to the user, because they appear in the mention list.
+// connected. After an absence, it omits those that appear in the mention list, which has only the places in view.
 func (t *Timeline) missedInOtherPlaces(r *recap) (all []displayMessage) {
 	rule := t.mentionRule()
 	for _, p := range r.newMessages[1:] {
@@ -123,6 +123,11 @@ func (t *Timeline) missedInOtherPlaces(r *recap) (all []displayMessage) {
 			if (isHit && r.kind == arrivalResume) || (!isHit && p.IsDirect() && !m.Deleted()) {
 				all = append(all, m)
 			}
+		}
+	}
+	for _, hit := range rule.Find(r.unread[r.inView:]) {
+		if hit.ID.After(r.resumeAfter) && !t.isHiddenByFocus(hit.Place, &hit.Message) {
+			all = append(all, displayMessage{place: hit.Place, Message: hit.Message, missed: true})
 		}
 	}
 	slices.SortFunc(all, byID)

@@ -53,7 +53,7 @@ type Location struct {
 	Place string // a room or a direct conversation
 	Room  string // the current room or, in a direct conversation, the room to return to
 	With  string // the conversation partner's nickname as the prompt shows it; empty in a room
-	Focus bool   // focus mode is on, which hides messages from other places
+	Focus bool   // focus mode is on, which hides messages from other places, except calls
 }
 
 // RoomLocation returns the Location of a user who is viewing the given room.
@@ -288,7 +288,7 @@ func (t *Timeline) handleFeedGap(after, until id.Event) {
 	}
 	t.scheduleMentionSearch(places, g.after)
 	hits = slices.DeleteFunc(hits, func(h mention.Hit) bool {
-		return !h.ID.After(after) || h.ID.After(t.gapEnd) || (t.Focus && h.Place != t.Place)
+		return !h.ID.After(after) || h.ID.After(t.gapEnd) || t.isHiddenByFocus(h.Place, &h.Message)
 	})
 	g.showMarker(history, missing.Unavailable == nil)
 	t.showChangesInGap(history, g.after)
