@@ -28,7 +28,7 @@ func (j *requestJob) leave() (requestPlan, error) {
 	}
 	change, err := c.Leave(c.Place)
 	plan := requestPlan{change: change, leaves: true}
-	if change.PredictedErr == nil { // a non-member gets "done" too, and must not learn whether the room exists
+	if c.IsMemberOf(c.Place) { // a non-member gets "done" too, and must not learn whether the room exists
 		plan.doneText = change.Note
 	}
 	return plan, err

@@ -7,9 +7,9 @@
 //
 //   - Audience. A text reaches only the audience that its author saw when they began typing. If the place, the
 //     partner or the target has changed or is ambiguous, the text is returned to the author with the reason.
-//   - Consent. A human must confirm an action that destroys messages or shows private messages to more users. No
-//     confirmation is needed if the action explicitly names the one message to destroy or the one user to admit.
-//     Programs are not asked to confirm.
+//   - Consent. A human must confirm an action that destroys messages, shows private messages to more users, or leaves a
+//     room to its bots. No confirmation is needed if the action explicitly names the one message to destroy or the one
+//     user to admit. Programs are not asked to confirm.
 //
 // The packages in this directory have the other rules that the interfaces share, such as who may log in (admission),
 // what a session may read (delivery) and whom a call rings (calls). Package sshfront lists them. The permissions
@@ -34,6 +34,7 @@
 //	messages.go    post, edit, delete, react; notes.go reports who will not see a message
 //	alerts.go      asks package calls what has become of a message's @all or @here
 //	rooms.go       join, leave, invite
+//	handover.go    keeps a room in the hands of a person when its moderator leaves
 //	modes.go       the topic and the other properties of a room
 //	moderation.go  kick, ban, mute, appoint a moderator
 //	account.go     the user's own nicknames and ignore list; away.go has their away status

@@ -87,7 +87,7 @@ func (s *session) doRequest(r client.Request) (client.Event, error) {
 // or a closed window, sometimes twice.
 func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	if !typed && s.consent.leavePrompted[r.Room] {
-		if err := s.checkLeavingKeepsRoomOpen(r.Room); err != nil {
+		if err := s.withdrawPrompt(); err != nil {
 			return client.Event{}, err
 		}
 	}
@@ -103,12 +103,12 @@ func (s *session) doLeave(r client.Request, typed bool) (client.Event, error) {
 	return answer, err
 }
 
-// checkLeavingKeepsRoomOpen returns a prompt if the user is the last member of a room that closes when it is empty. It
-// does not send the request to leave, because the node would take a repeated request as the confirmation.
-func (s *session) checkLeavingKeepsRoomOpen(room string) error {
-	found, err := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: room})
-	if len(found.Places) > 0 && found.Places[0].Joined && found.Places[0].Members == 1 && !found.Places[0].Default {
-		return newPromptError("") // showPrompt supplies the text
+// withdrawPrompt makes the node forget its pending prompt, so that it asks again. Any other write has that effect, and a
+// request to leave no room is a write that changes nothing.
+func (s *session) withdrawPrompt() error {
+	_, err := s.cluster.Do(s.ctx, client.Request{Do: "leave"})
+	if code, _ := refusalCodeAndText(err); code == "bad request" {
+		return nil
 	}
 	return err
 }
@@ -121,8 +121,7 @@ func (s *session) showPrompt(l line, r client.Request, text string) {
 	switch start, _, hasLine := strings.Cut(text, again); {
 	case r.Do == "leave":
 		s.consent.leavePrompted[r.Room] = true
-		text = "You are still in " + r.Room + ". You are its last member, so leaving closes it, and no user can read its messages again. " +
-			"To leave: /quote MONIKER " + r.Room + " part"
+		text = "You are still in " + r.Room + ". " + start + "type: /quote MONIKER " + r.Room + " part"
 	case hasLine && l.Command == "MONIKER":
 		text = start + again + "/quote MONIKER " + l.rawParams
 	case hasLine && r.Text == slashCommandForMode("-i"):
