@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront/chat/calls/pushstate"
+	"moniker/test/support/fakecluster"
 )
 
 // postOutsideOps lets bob mention, write to and call alice in other places than #ops.
@@ -37,6 +38,18 @@ func TestFocusHidesNoCall(t *testing.T) {
 		alice.Input("ok\r")
 		n.Wait(time.Minute)
 		n.RunCommand("mentions").AssertExited(0, "alice: a mention.*a plain DM") // Reading a call reads nothing that was hidden.
+	})
+}
+
+func TestFocusHidesNoCallInGapOfFeed(t *testing.T) {
+	withNight(t, "gap", pushstate.Working, func(n *night) {
+		alice := n.enter("terminal", "/focus")
+		alice.Out.Clear()
+		n.Cluster.FallBehind()
+		n.postOutsideOps()
+		n.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
+		n.WaitIdle()
+		n.assertShowsOnlyCalls(alice.Out.String())
 	})
 }
 
