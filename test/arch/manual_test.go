@@ -34,7 +34,11 @@ func TestEachReleaseInChangelogHasStepsAndThenFeatures(t *testing.T) {
 	for _, release := range releases[:len(releases)-1] { // nobody upgrades to the first release
 		name, _, _ := strings.Cut(release, "\n")
 		got := part.FindAllString(release, -1)
-		if want := []string{"### Before you upgrade", "### Features"}; !slices.Equal(got, want) {
+		want := []string{"### Before you upgrade", "### What scripts may notice", "### Features", "### Fixes"}
+		if strings.HasPrefix(name, "0.") {
+			want = []string{"### Before you upgrade", "### Features"}
+		}
+		if !slices.Equal(got, want) {
 			t.Errorf("%s has the headings %q, want %q", name, got, want)
 		}
 	}
