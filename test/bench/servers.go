@@ -50,7 +50,7 @@ func startMoniker(g *processGroup, nodes int, state *fsm.State, options ...strin
 			}
 			args = append(args, "--join", g.peerAddr(0), "--token", "@"+file)
 		case state == nil:
-			args = append(args, "--init", "--init-wait=0", "--backup-dir=off")
+			args = append(args, "--init", "--init-wait=0")
 		default:
 			backup := filepath.Join(g.dir, "backup")
 			if err := writeBackup(backup, state); err != nil {
@@ -87,8 +87,10 @@ func (g *processGroup) nodeOptions(i int) []string {
 	return []string{"--dir", g.dataDir(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
 }
 
-// serve adds a process that runs `moniker serve` with the options.
+// serve adds a process that runs `moniker serve` with the options. It takes no scheduled backup, which would disturb
+// a measurement.
 func (g *processGroup) serve(options ...string) error {
+	options = append([]string{"--backup-dir=off"}, options...)
 	if g.program == "" {
 		return g.start("moniker", options...)
 	}

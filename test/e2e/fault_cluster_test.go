@@ -54,7 +54,7 @@ func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	for _, name := range nodeNames() {
 		w.placeNode(t, name)
 	}
-	w.node("n1").Start(t, "--init", "--backup-dir", "off")
+	w.node("n1").Start(t, "--init")
 	w.node("n1").AllowAnyKey(t)
 	w.node("n2").Start(t, w.joinFlags(t, "n1")...)
 	w.node("n3").Start(t, w.joinFlags(t, "n1")...)
@@ -94,6 +94,7 @@ func (w *faultCluster) placeNode(t *testing.T, name string) *rig.Node {
 	w.machines[name] = m
 	n := w.node(name)
 	n.Wrapper = m.wrapCommand()
+	n.Flags = []string{"--backup-dir", "off"}
 	n.SSH, n.Peer = m.ip+":"+sshPort, m.ip+":"+peerPort
 	return n
 }

@@ -120,7 +120,7 @@ func (f *fleet) writeFile(name, text string) string {
 // assignMachine puts a member on a new machine and replaces its flags.
 func (f *fleet) assignMachine(name string, flags ...string) *rig.Node {
 	n := f.placeNode(f.t, name)
-	n.Flags = flags
+	n.Flags = append(n.Flags, flags...)
 	f.sshAddrs[name] = n.SSH
 	return n
 }

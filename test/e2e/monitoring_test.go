@@ -180,9 +180,9 @@ func TestPrometheusAlertsOnDeadNodes(t *testing.T) {
 	p := startPrometheus(t, d, targets)
 	d.port = ports.Free(t)
 	for i, name := range nodeNames() {
-		d.node(name).Flags = []string{"--metrics", targets[i]}
+		d.node(name).Flags = []string{"--metrics", targets[i], "--backup-dir", "off"}
 	}
-	d.node("n1").Start(t, "--init", "--backup-dir", "off")
+	d.node("n1").Start(t, "--init")
 	d.node("n2").Start(t, d.joinFlags(t, "n1")...)
 	d.node("n3").Start(t, d.joinFlags(t, "n1")...)
 	p.await(t, "min(moniker_voters_up)", "3", panel{}.formatSample)

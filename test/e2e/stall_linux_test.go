@@ -38,10 +38,10 @@ func startFreezableCluster(t *testing.T, nodes int) *freezableCluster {
 			Program: program, Timeout: waitTimeout,
 		}
 		c.metrics[n] = ports.FreeAddr(t)
-		n.Flags = []string{"--metrics", c.metrics[n]}
+		n.Flags = []string{"--metrics", c.metrics[n], "--backup-dir", "off"}
 		n.Env = append(c.listenAsSystemd(t, n), c.env...)
 		if len(c.all) == 0 {
-			n.Start(t, "--init", "--backup-dir", "off")
+			n.Start(t, "--init")
 			n.AllowAnyKey(t)
 		} else {
 			n.Start(t, c.all[0].JoinFlags(t, c.all[0].CreateToken(t))...)

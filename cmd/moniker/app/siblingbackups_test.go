@@ -9,6 +9,8 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/config"
 	"moniker/cmd/moniker/node/datadir"
+	"moniker/test/support/cmdtest"
+	"moniker/test/support/ports"
 	"moniker/test/support/rig"
 )
 
@@ -40,6 +42,39 @@ func TestNewServerBacksUpBesideItsDataAndKeepsBackupsOfEarlierCluster(t *testing
 	must(t, os.RemoveAll(c.Dir))
 	if files := runUntilBackup(); len(earlier) == 0 || len(files) <= len(earlier) || !slices.Contains(files, earlier[0]) {
 		t.Errorf("the directory had %q, and has %q", earlier, files)
+	}
+}
+
+func TestNodeThatJoinsAtSecondAttemptBacksUpBesideItsData(t *testing.T) {
+	t.Parallel()
+	member := newBootstrapConfig(t, "n1")
+	startAndWait(t, member)
+	c := newJoinConfig(t, member, "n2")
+	c.SiblingBackups = true
+	mistaken := c
+	mistaken.Join = ports.FreeAddr(t)
+	cmdtest.WantError(t, serve(t.Context(), mistaken), cli.Failed, "no answer from "+mistaken.Join+": connection refused.")
+	if _, err := os.Stat(c.Dir + ".backups"); err == nil {
+		t.Error("a failed join has created the directory")
+	}
+	out, _ := startNode(t, c)
+	out.Await(t, "n2.backups. To change that")
+}
+
+func TestMovedServerNamesMissingSiblingAtEachStart(t *testing.T) {
+	t.Parallel()
+	c := newSiblingBackupsConfig(t)
+	_, stop := startAndWait(t, c)
+	must(t, stop())
+	moved := filepath.Join(t.TempDir(), "moved")
+	must(t, os.Rename(c.Dir, moved))
+	c.Dir = moved
+	for range 2 {
+		log := new(rig.Output)
+		c.Stderr = log
+		_, stop := startNode(t, c)
+		log.Await(t, "moved.backups does not exist")
+		must(t, stop())
 	}
 }
 

@@ -17,54 +17,51 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newInitConfig returns the configuration of `serve --init` with an existing data directory, and the path of the
-// directory beside it.
-func newInitConfig(t *testing.T) (c Config, sibling string) {
+// newSiblingConfig returns the configuration of `serve` with an existing data directory, and the path of the directory
+// beside it.
+func newSiblingConfig(t *testing.T) (c Config, sibling string) {
 	t.Helper()
 	top, err := filepath.EvalSymlinks(t.TempDir())
 	must(t, err)
-	c = Config{Dir: filepath.Join(top, "data"), Init: true, SiblingBackups: true}
+	c = Config{Dir: filepath.Join(top, "data"), SiblingBackups: true}
 	must(t, os.Mkdir(c.Dir, 0o700))
 	return c, c.Dir + ".backups"
 }
 
-func TestOnlyInitOfNewClusterCreatesSiblingBackupDir(t *testing.T) {
+func TestOnlyNewNodeWithoutAnotherChoiceCreatesSiblingBackupDir(t *testing.T) {
 	for name, start := range map[string]struct {
-		record                          datadir.Record
-		demo, withoutInit, existingNode bool
-		wantCreated, wantUsedIfItExists bool
+		record                                       datadir.Record
+		wantCreated, wantWarning, wantUsedIfItExists bool
 	}{
-		"--init":                   {wantCreated: true, wantUsedIfItExists: true},
-		"--init again":             {existingNode: true, wantUsedIfItExists: true},
-		"--peers":                  {withoutInit: true, wantUsedIfItExists: true},
+		"new node":                 {wantCreated: true, wantUsedIfItExists: true},
+		"interrupted first start":  {record: datadir.Record{Cluster: "c"}, wantCreated: true, wantUsedIfItExists: true},
+		"older node":               {record: datadir.Record{Cluster: "c", Initialised: true}, wantWarning: true, wantUsedIfItExists: true},
 		"--backup-dir, or default": {record: datadir.Record{BackupDir: "/share"}},
 		"--backup-dir off":         {record: datadir.Record{BackupsOff: true}},
-		"demo":                     {demo: true},
+		"older node with off":      {record: datadir.Record{BackupsOff: true, Initialised: true}},
 	} {
-		c, sibling := newInitConfig(t)
-		c.SiblingBackups = !start.demo
-		c.Init = !start.withoutInit
-		dir, err := c.SiblingBackupDir(start.record, !start.existingNode)
+		c, sibling := newSiblingConfig(t)
+		dir, err := c.SiblingBackupDir(start.record)
 		info, _ := os.Stat(sibling)
-		if created := info != nil; err != nil || created != start.wantCreated || (dir == sibling) != created {
+		if created := info != nil; (err != nil) != start.wantWarning || created != start.wantCreated || (dir == sibling) != created {
 			t.Errorf("%s: it backs up to %q, and created is %t: %v", name, dir, created, err)
 		} else if created && info.Mode().Perm() != 0o700 {
 			t.Errorf("%s: the mode is %v", name, info.Mode())
 		}
 		must(t, os.MkdirAll(sibling, 0o700))
-		if dir, err := c.SiblingBackupDir(start.record, !start.existingNode); err != nil || (dir == sibling) != start.wantUsedIfItExists {
+		if dir, err := c.SiblingBackupDir(start.record); err != nil || (dir == sibling) != start.wantUsedIfItExists {
 			t.Errorf("%s: with an existing directory, it backs up to %q: %v", name, dir, err)
 		}
 	}
 }
 
 func TestEverySpellingOfDataDirHasSameSibling(t *testing.T) {
-	c, sibling := newInitConfig(t)
+	c, sibling := newSiblingConfig(t)
 	link := filepath.Join(t.TempDir(), "link")
 	must(t, os.Symlink(c.Dir, link))
 	t.Chdir(c.Dir)
 	for _, c.Dir = range []string{".", "./", "../data", c.Dir + "/", c.Dir + "/.", link, link + "/"} {
-		if dir, err := c.SiblingBackupDir(datadir.Record{}, true); dir != sibling {
+		if dir, err := c.SiblingBackupDir(datadir.Record{}); dir != sibling {
 			t.Errorf("--dir %s backs up to %q: %v", c.Dir, dir, err)
 		}
 	}
@@ -104,9 +101,9 @@ func TestSiblingBackupDirMustBeOwnDirectoryOutsideDataDir(t *testing.T) {
 			if c.needsRoot && os.Geteuid() != 0 {
 				rig.SkipUnavailable(t, "only root can give a file to another user")
 			}
-			config, sibling := newInitConfig(t)
+			config, sibling := newSiblingConfig(t)
 			c.prepare(t, config.Dir, sibling)
-			dir, err := config.SiblingBackupDir(datadir.Record{}, true)
+			dir, err := config.SiblingBackupDir(datadir.Record{})
 			switch {
 			case c.refusal == "" && (dir != sibling || err != nil):
 				t.Errorf("it backs up to %q: %v", dir, err)
