@@ -86,8 +86,20 @@ func (c *call) readLinearizable(ctx context.Context, gather func(*fsm.State), hi
 func (c *call) awaitReadBarrier(ctx context.Context, hint string) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, callTimeout-statusTimeout)
 	defer cancel()
-	if err := retryWhileNoLeader(timeoutCtx, c.node.Read); err != nil {
+	if err := retryWhileNoLeader(timeoutCtx, c.readBootstrapped); err != nil {
 		return c.noLeaderError(ctx, hint)
+	}
+	return nil
+}
+
+// readBootstrapped waits for one read barrier, and returns cluster.ErrNoLeader if the state is still empty. A new server
+// leads for a moment before its first entry creates the cluster and sets the feature level.
+func (c *call) readBootstrapped(ctx context.Context) error {
+	if err := c.node.Read(ctx); err != nil {
+		return err
+	}
+	if fsm.Query(c.node.View, (*fsm.State).Cluster) == "" {
+		return cluster.ErrNoLeader
 	}
 	return nil
 }

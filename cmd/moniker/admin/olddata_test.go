@@ -145,6 +145,33 @@ func TestNodeThatIsCatchingUpIsNotTakenForOldData(t *testing.T) {
 	expectExactOutput(t, run("motd set hello"), cli.Done, "", "")
 }
 
+// bootstrappingNode is a Node that passes read barriers at once, but has an empty state until a given time.
+type bootstrappingNode struct {
+	*fakeCluster
+	at time.Time
+}
+
+func (n bootstrappingNode) View(read func(*fsm.State)) {
+	if time.Now().Before(n.at) {
+		read(fsm.New())
+		return
+	}
+	n.fakeCluster.View(read)
+}
+
+func TestNewServerIsNotTakenForOldData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newAuditedCluster(t)
+		commands := New(bootstrappingNode{f, time.Now().Add(time.Second)}, f, f.config())
+		var out strings.Builder
+		r := teamRequest("", teamFile("ann laptop"))
+		r.Stdout, r.Stderr = &out, &out
+		if exit := dispatchRequest(t.Context(), commands, r); exit != cli.Done {
+			t.Errorf("exit status %d:\n%s", exit, &out)
+		}
+	})
+}
+
 func TestStatusShowsWhyOldDataAdmitsNoUsers(t *testing.T) {
 	for _, knows := range []uint64{fsm.Oldest - 1, fsm.Newest} {
 		f := newClusterOnOldData(t, 3)
