@@ -60,12 +60,13 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	file := teamFile("ann laptop", "ann phone")
 	table := "" +
 		"CHANGE            NAME   KEY              NOTE\n" +
-		"joined            ann    -                -\n" +
-		"key added         ann    " + shortKey(keyFingerprint("laptop")) + "  laptop\n" +
+		"joined            ann    " + shortKey(keyFingerprint("laptop")) + "  laptop\n" +
 		"key added         ann    " + shortKey(keyFingerprint("phone")) + "  phone\n" +
 		"operator removed  alice  " + shortKey(alice.First()) + "  -\n" +
 		"allowlist on      -      -                other sessions end\n"
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
+	f.expectNoChange(teamRequest("--dry-run --json", file), 0,
+		`{"change":"joined","nick":"ann","key":null,"note":null},{"change":"key added","nick":"ann","key":"`+string(keyFingerprint("laptop")))
 	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys can log in.\n",
 		"alice loses the operator rights. To undo that, sync a file that admits this user, and run: moniker admin operator add "+string(alice)+"\n")
