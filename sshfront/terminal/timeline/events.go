@@ -96,8 +96,13 @@ func (t *Timeline) showPresenceOrRename(events []*turn.Event, i int, session id.
 		if !isPartOfRename(events[i:], e) {
 			t.showPresence(e, screen.CameOnline)
 		}
-	case turn.Freed, turn.Reserved, turn.Graced:
+	case turn.Freed, turn.Graced:
 		t.showPresence(e, screen.WentOffline)
+	case turn.Reserved:
+		// The end of the grace period is no news if the user keeps the nickname. A program needs it to track who is here.
+		if e.Cause != turn.GraceOver || !t.screen.Kind.IsTerminal() {
+			t.showPresence(e, screen.WentOffline)
+		}
 	case turn.RoomParted:
 		if e.Cause == 0 { // A forced removal is shown by showNotice.
 			t.showPresence(e, screen.Left)

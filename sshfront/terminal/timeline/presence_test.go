@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
@@ -46,6 +48,26 @@ Welcome, alice. /help lists the commands. Times are UTC (/set zone).
 10:30    carol  only us
 10:31       --  dave joined, carol went offline
 #lobby alice> hm`)
+}
+
+func TestEndOfGracePeriodOfRegisteredUserIsShownOnlyToPrograms(t *testing.T) {
+	w := fakecluster.New(t)
+	w.Set(setting.RegistrationAuto, 1)
+	h := fronttest.StartServer(t, w.N1, nil)
+	alice := h.LogInToLobby("alice")
+	pipe := h.LogInWithKey("pipe", "pipe", false)
+	pipe.WaitForText("Here: alice, pipe.\n")
+	ken, lena := h.LogInToLobby("ken"), h.LogInToLobby("lena")
+	ken.Type("\x04")
+	ken.WaitExit()
+	fakecluster.WaitUntil(t, "ken is in the grace period", func() bool { return w.NickStatus("ken").State == lease.Grace })
+	w.AdvanceAndRenew(11 * id.Minute)
+	pipe.WaitForText("--  ken left\n")
+	lena.Type("bye\r/quit\r")
+	alice.WaitForText("--  lena went offline")
+	if got := alice.Out.String(); strings.Count(got, "went offline") != strings.Count(got, "--  lena went offline") {
+		t.Errorf("alice's terminal shows\n%s", got)
+	}
 }
 
 func TestJoinAnnouncementStopsUpdatingAfterCoalescingPeriod(t *testing.T) {
