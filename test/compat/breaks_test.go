@@ -15,7 +15,12 @@ type intendedBreak struct {
 }
 
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
-func intendedBreaks() []intendedBreak { return nil }
+func intendedBreaks() []intendedBreak {
+	return []intendedBreak{
+		{"calls.txt", "ssh HOST admin message delete caroline -o json", "`admin message delete`"},
+		{"calls.txt", "ssh HOST admin message delete bob --room #lobby -o json", "`admin message delete`"},
+	}
+}
 
 // compareWithIntent returns a message for each broken entry of a listing that is no intended break, and for each
 // intended break whose entry is not broken. broken is a result of findIncompatibilities.

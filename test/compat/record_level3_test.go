@@ -118,7 +118,7 @@ func (d clusterDriver) createLevel3Data(prefix string) {
 func (d clusterDriver) createErasures(prefix string) {
 	room := "#" + prefix
 	d.sendLines("olga", "/join #attic", `/search "hit of `+prefix+`"`, "/delete [1]")
-	d.runSSHAdmin("message delete " + prefix + "-cleared --room #attic")
+	d.runSSHAdmin("message delete " + prefix + "-cleared --room #attic --yes")
 	d.runSSHAdmin("person forget " + prefix + "-erased --yes")
 	d.sendLines("olga", "/join "+room+"-deleted", erasedWord+" with a room")
 	d.runSSHAdmin("room delete " + room + "-deleted --yes")

@@ -221,7 +221,7 @@ func (d clusterDriver) createLevel2Data(prefix string) {
 
 	d.sendLines(spammer, "spam in the lobby", "/join "+room, "spam in a room")
 	d.sendLines(user, "/join "+room, "/delete "+spammer+" all", "/registered")
-	d.runSSHAdmin("message delete " + spammer)
+	d.runSSHAdmin("message delete " + spammer + " --yes")
 	d.runSSHAdmin("nick refuse " + prefix + "-refused")
 	d.runSSHAdmin("nick refuse " + prefix + "-permitted")
 	d.runSSHAdmin("nick permit " + prefix + "-permitted")

@@ -33,9 +33,9 @@ func recordRemainingBotRequests(t *testing.T, earlier listing) listing {
 	c.recordRequest(`{"do":"back"}`)
 	c.recordRequest(`{"do":"nick","nick":"bob"}`)
 	c.recordRequest(`{"do":"nick","nick":"alice"}`, "named", "renamed")
-	for _, step := range [][2]string{
-		{"message delete bob --room #ops", "cleared"}, {"room delete #lobby --yes", "room deleted"}, {"person forget bob --yes", "forgotten"},
-	} {
+	r.runLocalAdmin("message delete bob --room #ops --yes")
+	c.recordEvents("admin message delete bob --room #ops", "cleared")
+	for _, step := range [][2]string{{"room delete #lobby --yes", "room deleted"}, {"person forget bob --yes", "forgotten"}} {
 		r.runLocalAdmin(step[0])
 		c.recordEvents("admin "+step[0], step[1])
 	}

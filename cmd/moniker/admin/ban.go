@@ -170,7 +170,7 @@ func (c *call) runBanAdd(cmd *cobra.Command, spec banCommandSpec, arg string, pr
 // connect from those networks.
 func (c *call) applyBan(ctx context.Context, proposal fsm.Ban, found *resolvedTarget, networks []networkJSON, result *banJSON) error {
 	if warning, question := c.collateralBanWarning(*found, networks); warning != nil {
-		err := c.confirm(ctx, warning, question, func() error {
+		err := c.confirmIfTerminal(ctx, warning, question, func() error {
 			c.node.View(func(s *fsm.State) { found.sessions = len(s.Lease().SessionsOf(id.Identity(found.subject))) })
 			return nil
 		})

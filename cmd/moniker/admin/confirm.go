@@ -25,15 +25,21 @@ func (c *call) withYesFlag(cmd *cobra.Command) *cobra.Command {
 // answer.
 const promptTimeout = 30 * time.Second
 
-// confirm shows a warning and a yes/no question, and returns an error unless the answer is yes. It returns nil
-// immediately if there is no terminal or --yes is set. The state can change during the prompt. After a yes, confirm
-// therefore authorizes the caller again and returns the result of the recheck callback.
-func (c *call) confirm(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
+// confirmIfTerminal shows a warning and a yes/no question, and returns an error unless the answer is yes. It returns
+// nil immediately if there is no terminal or --yes is set, so it must not guard an erasure. The state can change during
+// the prompt. After a yes, it therefore authorizes the caller again and returns the result of the recheck callback.
+func (c *call) confirmIfTerminal(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
 	err := c.prompt(ctx, warning, question+" [y/N] ", recheck, "y", "yes")
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
 		return nil
 	}
 	return err
+}
+
+// requireYes shows a warning and a yes/no question, and returns an error unless the answer is yes. Without a terminal
+// it fails unless --yes is set.
+func (c *call) requireYes(ctx context.Context, warning *cli.Error, question string) error {
+	return c.requireConfirmation(ctx, warning, question+" [y/N] ", "y", "yes")
 }
 
 // confirmIrreversible asks the operator to confirm an irreversible action by typing the given word. Without a

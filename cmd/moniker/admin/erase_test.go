@@ -77,7 +77,34 @@ func TestRoomDeleteErasesOpenAndClosedRooms(t *testing.T) {
 }
 
 func TestMessageDeleteIncludesArchivedMessages(t *testing.T) {
-	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave", 0, "25 messages of dave", 1)
+	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave --yes", 0, "25 messages of dave", 1)
+}
+
+func TestEveryErasureNeedsYesFlagWithoutTerminal(t *testing.T) {
+	for line, rowsLeft := range map[string]int64{
+		"message delete dave": 1, "message delete dave --room lobby": 1, "person forget dave": 0, "room delete lobby": 1,
+		"room delete ops --closed": 25,
+	} {
+		f := newClusterWithMessages(t)
+		f.runAndExpectArchiveRows(line, 1, "Nothing was changed. To continue without a terminal, add --yes", 26)
+		f.runAndExpectArchiveRows(line+" --yes", 0, "", rowsLeft)
+	}
+}
+
+func TestMessageDeleteRefusesUnknownNickWithoutQuestion(t *testing.T) {
+	f := newClusterWithMessages(t)
+	r, question := f.runWithPrompt("message delete dvae", fixedAnswer("y"))
+	expectOutputContains(t, r, 1, "dvae")
+	if question != "" || strings.Contains(r.err, "--yes") {
+		t.Errorf("it asked %q, and ended with %+v", question, r)
+	}
+}
+
+// A script that lacks --yes must fail at its first run, and not only when there is something to delete.
+func TestMessageDeleteNeedsYesFlagForUserWithoutMessages(t *testing.T) {
+	f, _ := newClusterWithUsers(t)
+	expectOutputContains(t, f.run(0, "message delete alice"), 1, "add --yes")
+	expectOutputContains(t, f.run(0, "message delete alice --yes"), 0, "0 messages of alice")
 }
 
 func TestMessageDeleteAsksAtTerminal(t *testing.T) {
@@ -117,9 +144,9 @@ func TestMessageDeleteIncludesRoomThatIsCreatedDuringQuestion(t *testing.T) {
 
 func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {
 	f := newClusterWithMessages(t)
-	f.runAndExpectArchiveRows("message delete dave --room opps", 0, "There is no room #opps.", 26)
-	f.runAndExpectArchiveRows("message delete dave --room ops", 0, "Closed rooms still have 1 message of theirs", 26)
-	f.runAndExpectArchiveRows("message delete dave", 0, "Closed rooms still have 1 message of theirs", 1)
+	f.runAndExpectArchiveRows("message delete dave --room opps --yes", 0, "There is no room #opps.", 26)
+	f.runAndExpectArchiveRows("message delete dave --room ops --yes", 0, "Closed rooms still have 1 message of theirs", 26)
+	f.runAndExpectArchiveRows("message delete dave --yes", 0, "Closed rooms still have 1 message of theirs", 1)
 }
 
 func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
@@ -134,7 +161,7 @@ func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
 	if got := exportedTexts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
 		t.Errorf("the export has %q", got)
 	}
-	if r := f.run(0, "message delete alice"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
+	if r := f.run(0, "message delete alice --yes"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
 		t.Errorf("got %+v", r)
 	}
 	if got := exportedTexts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {

@@ -236,7 +236,7 @@ func (c *call) confirmFinishRotation(ctx context.Context, keys cluster.HostKeys)
 	if l.pendingUsers == 0 {
 		return nil
 	}
-	return c.confirm(ctx, cli.Failf(lockedOutWarning+" "+pendingListHint, "%s", l.summary()), "Use the new key anyway?", func() error {
+	return c.confirmIfTerminal(ctx, cli.Failf(lockedOutWarning+" "+pendingListHint, "%s", l.summary()), "Use the new key anyway?", func() error {
 		if err := c.fetchHostKeys(ctx); err != nil {
 			return err
 		}

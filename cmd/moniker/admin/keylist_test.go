@@ -123,7 +123,7 @@ func TestKeyCommandsAcceptEveryKeyFormat(t *testing.T) {
 		f := newAuditedCluster(t)
 		for _, line := range []string{
 			"allow add", "allow remove", "operator add", "operator remove", "ban add", "ban remove", "mute add", "mute remove", "key add mallory",
-			"key list", "bot add", "bot remove", "message delete", "nick reserve ann", "key remove mallory",
+			"key list", "bot add", "bot remove", "message delete --yes", "nick reserve ann", "key remove mallory",
 		} {
 			args := append(strings.Fields(line), form)
 			expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: args, Stdin: strings.NewReader(k.line)}), 0)

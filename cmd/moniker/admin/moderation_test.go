@@ -66,8 +66,8 @@ func TestMessageDeleteRemovesAllMessagesOfUser(t *testing.T) {
 	for i := range 300 {
 		f.mustApply(inc3, fsm.Post{Session: her, Token: token, Room: "#lobby", Text: fmt.Sprint("buy ", i)})
 	}
-	expectExactOutput(t, f.run(0, "message delete mallory"), 0, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
-	expectExactOutput(t, f.run(0, "message delete mallory --room lobby --json"), 0, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
+	expectExactOutput(t, f.run(0, "message delete mallory --yes"), 0, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
+	expectExactOutput(t, f.run(0, "message delete mallory --yes --room lobby --json"), 0, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
 	if n := f.State.History().Said("#lobby", mallory); n != 0 {
 		t.Errorf("%d are left", n)
 	}

@@ -134,7 +134,7 @@ func (c *call) runNodeRemove(ctx context.Context, name string, acceptLoss bool) 
 			return err
 		}
 	}
-	err = c.confirm(ctx, nodeRemovalWarning(s, node, name), "Remove "+name+" permanently?", func() error {
+	err = c.confirmIfTerminal(ctx, nodeRemovalWarning(s, node, name), "Remove "+name+" permanently?", func() error {
 		if now, err := c.beginNodeChange(ctx, name); err == nil && now != node {
 			return cli.Failf("Nothing was changed. To remove the new node, repeat the command.", "%s was replaced in the meantime.", name)
 		}

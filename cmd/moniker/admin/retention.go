@@ -119,5 +119,5 @@ func (c *call) confirmRetentionChange(ctx context.Context, rule string, impact r
 		return nil
 	}
 	warning := &cli.Error{What: fmt.Sprintf("if %s, that %s.", rule, impact), Do: "They are erased on every node. Only backups keep them."}
-	return c.requireConfirmation(ctx, warning, "Erase them? [y/N] ", "y", "yes")
+	return c.requireYes(ctx, warning, "Erase them?")
 }

@@ -83,7 +83,7 @@ func (c *call) confirmCloseRoom(ctx context.Context, r room.Room) error {
 	if r.Retention > 0 {
 		warning.Do = "The messages are erased, because the room has its own retention period."
 	}
-	return c.requireConfirmation(ctx, warning, "Close it? [y/N] ", "y", "yes")
+	return c.requireYes(ctx, warning, "Close it?")
 }
 
 // defaultRoomError converts the answer to fsm.SetDefaultRoom to an error, which is nil if the command was accepted.

@@ -56,7 +56,7 @@ func TestRecoverPreservesErasuresRecordedOnlyInArchive(t *testing.T) {
 	_, stop = startAndWait(t, c)
 	runOverSSH(t, c, "alice", "", "/delete\n")
 	mustRunAdmin(t, c, "person", "forget", "dave", "--yes")
-	mustRunAdmin(t, c, "message", "delete", "erin")
+	mustRunAdmin(t, c, "message", "delete", "erin", "--yes")
 	must(t, stop())
 	must(t, os.Rename(filepath.Join(c.Dir, archive.File), filepath.Join(older.Dir, archive.File)))
 

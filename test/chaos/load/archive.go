@@ -136,7 +136,7 @@ func (w *ArchiveWorkload) postAndModify(ctx context.Context, kind ledger.Kind, r
 		ok = w.execAndRecord(ctx, a, w.writer, "", "/join "+room+"\n/delete\n")
 	case kind == ledger.Clear:
 		a.Who, a.Place = w.writer.identity(), room
-		ok = w.execAndRecord(ctx, a, w.operator, "admin message delete "+a.Who+" --room "+room[1:], "")
+		ok = w.execAndRecord(ctx, a, w.operator, "admin message delete --yes "+a.Who+" --room "+room[1:], "")
 	case kind == ledger.Forget:
 		a.Who = w.writer.identity()
 		ok = w.execAndRecord(ctx, a, w.operator, "admin person forget --yes "+a.Who, "")
