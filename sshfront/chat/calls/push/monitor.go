@@ -20,16 +20,17 @@ type monitor struct {
 	logger  hclog.Logger
 	changed wakeup.Signal // the next check may be due earlier
 
-	mu       sync.Mutex
-	known    knowledge
-	lastCall time.Time
+	mu              sync.Mutex
+	known           knowledge
+	isFailureLogged bool
+	lastCall        time.Time
 }
 
 func newMonitor(logger hclog.Logger) *monitor {
 	return &monitor{logger: logger, changed: wakeup.NewSignal()}
 }
 
-// run calls check whenever a check is due, until ctx ends. check must pass its result to record.
+// run calls check whenever a check is due, until ctx ends. check must pass its result to recordCheck.
 func (m *monitor) run(ctx context.Context, check func(context.Context)) {
 	var began time.Time
 	for ctx.Err() == nil {
@@ -56,24 +57,34 @@ func (m *monitor) knowledge() knowledge {
 
 func (m *monitor) report() pushstate.Report { return m.knowledge().report(time.Now()) }
 
-// record takes an observation, and logs if it makes the node fail or recover. It reports whether the node has recovered.
-func (m *monitor) record(o observation) (recovered bool) {
+func (m *monitor) recordPush(a answer) {
+	m.update(func(k knowledge) knowledge { return k.afterPush(a, time.Now()) })
+}
+
+// recordCheck reports whether the check shows that the server is back.
+func (m *monitor) recordCheck(a answer) (isBack bool) {
+	before, after := m.update(func(k knowledge) knowledge { return k.afterCheck(a) })
+	return before.isCutOff() && !after.isCutOff()
+}
+
+// update changes the knowledge, and logs if that makes the node fail or recover.
+func (m *monitor) update(learn func(knowledge) knowledge) (before, after knowledge) {
 	m.mu.Lock()
-	before := m.known.report(o.at)
-	m.known = m.known.after(o)
-	after := m.known.report(o.at)
+	before = m.known
+	after = learn(before)
+	m.known = after
+	report := after.report(time.Now())
+	failed := m.isFailureLogged
+	fails := report.State == pushstate.Failing
+	m.isFailureLogged = fails
 	m.mu.Unlock()
-	if !o.accepted {
-		m.changed.Raise()
-	}
-	failed, fails := before.State == pushstate.Failing, after.State == pushstate.Failing
 	switch {
 	case fails && !failed:
-		m.logger.Warn("this node cannot ring phones: " + after.Cause)
+		m.logger.Warn("this node cannot ring phones: " + report.Cause)
 	case failed && !fails:
 		m.logger.Info("this node can ring phones again")
 	}
-	return failed && !fails
+	return before, after
 }
 
 // recordCall makes checks more frequent for a while. A voter that may have to stand in then knows whether it can, and
