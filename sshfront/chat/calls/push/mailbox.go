@@ -204,6 +204,14 @@ func (b *mailbox) remove(refs []chathistory.Ref) {
 	}
 }
 
+// recordAttempt decides whether the next attempt may come early. After an unclear answer, ntfy may have published the
+// push, or may fail for this push only. Endless early retries would then ring the phone, or starve the later lanes.
+func (b *mailbox) recordAttempt(a answer, at time.Time) {
+	wasEarly := at.Sub(b.attempted) < minInterval
+	b.mayRetry = b.isForCalls() && (a.turnedAway || (a.isUnclear() && !wasEarly))
+	b.attempted = at
+}
+
 // recordPush removes the messages that the last attempt has covered, and remembers them as pushed.
 func (b *mailbox) recordPush(covered []chathistory.Ref) {
 	b.remove(covered)
