@@ -3,6 +3,7 @@ package push
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"moniker/fsm"
@@ -22,6 +23,10 @@ const (
 	// it, and tap.tapInterval and session.ownCallWatch depend on it.
 	minInterval = time.Minute
 	maxInterval = 8 * time.Minute
+
+	// Android drops an app's notifications, even calls, while it shows 50 of them. The pushes of a user who reads nothing
+	// therefore replace each other, by this many values of ntfy's sequence_id.
+	sequenceIDs = 7
 
 	maxEntries = 100 // for one user and place
 )
@@ -73,6 +78,7 @@ type mailbox struct {
 	succeeded time.Time           // the last attempt that the server accepted
 	interval  time.Duration       // the time from the last push to the next, if the user reads nothing
 	positions map[string]id.Event // the user's read positions at the last push
+	accepted  int                 // the number of attempts that the server accepted
 }
 
 func newMailbox(key mailboxKey) *mailbox {
@@ -181,6 +187,15 @@ func (b *mailbox) hasReadSincePush(st *fsm.State) bool {
 	})
 }
 
+// sequenceID returns the ID under which the next push replaces an older one on the phone, or "" if it must not. A
+// replacement makes no sound, so only the pushes at the longest interval have an ID.
+func (b *mailbox) sequenceID(st *fsm.State) string {
+	if b.interval < maxInterval || b.hasReadSincePush(st) {
+		return ""
+	}
+	return "unread-" + strconv.Itoa(b.accepted%sequenceIDs)
+}
+
 // isUnused reports whether the mailbox can be forgotten. The user's next push then starts with the shortest interval.
 func (b *mailbox) isUnused(now time.Time) bool {
 	return len(b.waiting) == 0 && now.Sub(b.attempted) > MaxAge
@@ -228,6 +243,7 @@ func (b *mailbox) recordPush(covered []chathistory.Ref) {
 // startInterval begins the interval from the last attempt, which has succeeded, to the next push.
 func (b *mailbox) startInterval(st *fsm.State) {
 	b.succeeded = b.attempted
+	b.accepted++
 	if b.isForCalls() || b.interval == 0 || b.hasReadSincePush(st) {
 		b.interval = minInterval
 	} else {
