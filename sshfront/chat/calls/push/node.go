@@ -34,7 +34,7 @@ type Options struct {
 	Off       bool              // the node has no URL on purpose
 	Token     string            // access token for the ntfy server; may be empty
 	Transport http.RoundTripper // nil means http.DefaultTransport
-	CallText  bool              // a call in an open room is pushed with its text
+	CallText  bool              // in an open room, calls are pushed with their text, and so are mentions of those who are coming
 	ClusterID string            // names the topic for taps if there is no token
 	Reports   Reports           // if nil, the node knows no report, and pushes while it leads
 }
