@@ -30,20 +30,13 @@ func isRefusal(err error) bool {
 // facts holds what a node has learned about the topic for taps.
 type facts struct {
 	subscribeFailure error // why the last subscription did not open, or errSilent; nil once one works
-	isReadRefused    bool  // a subscription was refused, and none has opened since
 
 	awaitedTest, awaitedURL string // the text and address of the last test, until it comes back
 	testFailure             error  // nil once a test has come back
-	provenURL               string // the address of a test that has come back; empty after a refused test
-}
 
-// buttonURL returns the address to which a button posts, or "" if the node offers no button. Only a refusal takes the
-// button away, because ntfy keeps a tap while the node cannot subscribe, and other nodes may hear it.
-func (f facts) buttonURL() string {
-	if f.isReadRefused {
-		return ""
-	}
-	return f.provenURL
+	// provenURL is the address of a test that has come back, to which the buttons post. Only a refused test or
+	// subscription clears it, because ntfy keeps a tap while the node cannot subscribe, and other nodes may hear it.
+	provenURL string
 }
 
 func (f facts) failure() error { return cmp.Or(f.subscribeFailure, f.testFailure) }
@@ -80,7 +73,6 @@ func (a *access) update(change func(*facts)) {
 // recordOpenSubscription ends every failure but silence, because a proxy that buffers lets the start of a long replay pass.
 func (a *access) recordOpenSubscription() {
 	a.update(func(f *facts) {
-		f.isReadRefused = false
 		if !errors.Is(f.subscribeFailure, errSilent) {
 			f.subscribeFailure = nil
 		}
@@ -94,7 +86,9 @@ func (a *access) recordKeepalive() {
 func (a *access) recordFailedSubscription(err error) {
 	a.update(func(f *facts) {
 		f.subscribeFailure = fmt.Errorf("subscribing: %w", err)
-		f.isReadRefused = f.isReadRefused || isRefusal(err)
+		if isRefusal(err) {
+			f.provenURL = ""
+		}
 	})
 }
 

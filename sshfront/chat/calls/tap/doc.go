@@ -9,9 +9,9 @@
 //     subscriptions may repeat it.
 //
 // A button that does nothing is worse than none, because an iPhone shows no failure. A node therefore offers it only
-// after a test post without a login has come back, and not while it knows that ntfy refuses the topic. It reports every
-// failure to the operators. A test that has come back is repeated only after an hour, so a node may take that long to
-// learn that ntfy refuses posts without a login.
+// if a test post without a login has come back since ntfy last refused the topic. It reports every failure to the
+// operators. A test that has come back is repeated after an hour, or after a refused subscription as soon as the next one
+// opens. A node may therefore take an hour to learn that ntfy refuses only posts without a login.
 //
 // Any client that knows the topic's name can post to it. A node reads the stream at a bounded rate into a bounded queue,
 // and pauses between its searches for users. A flood therefore delays taps, but neither pushes nor the chat.
