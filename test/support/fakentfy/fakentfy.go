@@ -1,20 +1,17 @@
-// Package fakentfy stands in for an ntfy server on loopback. It answers the checks of the nodes, and passes each post to
-// a topic on to that topic's subscribers. The caller handles the pushes. It has no accounts, limits or cache.
+// Package fakentfy stands in for an ntfy server. It answers the checks of the nodes, accepts their pushes, and passes each
+// post to a topic on to that topic's subscribers. It has no accounts or limits.
+//
+// Start serves a Handler on loopback, for node processes. InMemory serves the nodes of the test's own process, also in
+// virtual time. It records their requests, and lets the test inject faults.
 package fakentfy
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"sync"
-	"time"
 )
-
-const keepaliveInterval = 45 * time.Second // ntfy's default
 
 // Server is a running stand-in.
 type Server struct {
@@ -39,8 +36,9 @@ func (s *Server) Close() {
 }
 
 // NewRelay returns a handler for all requests but pushes. The caller can add those under the pattern "POST /{$}".
-func NewRelay() *http.ServeMux {
-	all := &topics{posted: make(chan struct{})}
+func NewRelay() *http.ServeMux { return newRelay(newTopics()) }
+
+func newRelay(all *topics) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/account", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /{topic}/json", all.subscribe)
@@ -55,71 +53,11 @@ func Handler(onPush func(ctx context.Context, body []byte)) http.Handler {
 	mux.HandleFunc("POST /{$}", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // net/http detects the client's timeout only after the body is read
 		onPush(r.Context(), body)
-		_, _ = io.WriteString(w, `{"id":"standin00001"}`)
+		accept(w, r)
 	})
 	return mux
 }
 
-// event is a line of a subscription's stream.
-type event struct {
-	ID      string `json:"id,omitempty"`
-	Time    int64  `json:"time"`
-	Event   string `json:"event"`
-	Topic   string `json:"topic"`
-	Message string `json:"message,omitempty"`
-}
-
-// topics holds the posts to all topics.
-type topics struct {
-	mu     sync.Mutex
-	posts  []event       // only appended to
-	posted chan struct{} // closed and replaced at each post
-}
-
-func (t *topics) publish(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
-	post := t.add(r.PathValue("topic"), string(body))
-	_ = json.NewEncoder(w).Encode(post)
-}
-
-func (t *topics) add(topic, message string) event {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	post := event{ID: fmt.Sprintf("post%08d", len(t.posts)), Time: time.Now().Unix(), Event: "message", Topic: topic, Message: message}
-	t.posts = append(t.posts, post)
-	close(t.posted)
-	t.posted = make(chan struct{})
-	return post
-}
-
-// snapshot returns all posts so far, and a channel that is closed at the next post.
-func (t *topics) snapshot() ([]event, <-chan struct{}) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.posts, t.posted
-}
-
-// subscribe streams the topic's later posts until the request ends.
-func (t *topics) subscribe(w http.ResponseWriter, r *http.Request) {
-	topic := r.PathValue("topic")
-	stream := json.NewEncoder(w)
-	seen, posted := t.snapshot()
-	_ = stream.Encode(event{Time: time.Now().Unix(), Event: "open", Topic: topic})
-	keepalive := time.Tick(keepaliveInterval)
-	for http.NewResponseController(w).Flush() == nil {
-		select {
-		case <-r.Context().Done():
-			return
-		case now := <-keepalive:
-			_ = stream.Encode(event{Time: now.Unix(), Event: "keepalive", Topic: topic})
-		case <-posted:
-			first := len(seen)
-			seen, posted = t.snapshot()
-			for _, post := range seen[first:] {
-				if post.Topic == topic {
-					_ = stream.Encode(post)
-				}
-			}
-		}
-	}
+func accept(w http.ResponseWriter, _ *http.Request) {
+	_, _ = io.WriteString(w, `{"id":"standin00001"}`)
 }

@@ -16,10 +16,10 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront"
 	"moniker/sshfront/bot"
-	"moniker/sshfront/chat/calls/push"
 	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/testkey"
 )
 
@@ -60,11 +60,14 @@ func StartServerOnListener(t testing.TB, ln net.Listener, node *fakecluster.Node
 		name = "n2"
 	}
 	cfg := sshfront.Config{HostKeys: testkey.HostKeys, Config: host.Config{
-		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime, Push: push.Options{Transport: acceptingNtfy{}},
+		NodeName: name, Cluster: node, Archive: node.Cluster, Now: node.Cluster.WallTime,
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}
 	if configure != nil {
 		configure(&cfg)
+	}
+	if cfg.Push.URL != "" && cfg.Push.Transport == nil { // A test must not reach the network.
+		cfg.Push.Transport = fakentfy.NewInMemory(t)
 	}
 	srv, err := sshfront.New(cfg)
 	if err != nil {
