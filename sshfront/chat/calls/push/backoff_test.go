@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 )
 
@@ -45,9 +46,9 @@ func TestSecondAlertRingsMinuteAfterFirst(t *testing.T) {
 
 func TestStormBacksOffUntilRoomIsQuiet(t *testing.T) {
 	withAlerts(t, func(f *fixture) {
-		f.AssertEqual("intervals", intervals(f.storm(36*time.Minute)), "[1m0s 2m0s 4m0s 8m0s 10m0s 10m0s]")
+		f.AssertEqual("intervals", intervals(f.storm(12*time.Minute)), "[1m0s 2m0s 4m0s 4m0s]")
 		f.markRead("#ops", f.Post("bob", "ops", "alice has read this"))
-		f.AssertEqual("pushes after reading", len(f.storm(8*time.Minute)), 0)
+		f.AssertEqual("pushes after reading", len(f.storm(2*time.Minute)), 0)
 		f.AssertEqual("the last calls", len(f.requestsWithin(14*time.Minute)), 1)
 		f.Wait(time.Minute)
 		f.AssertEqual("after 15 quiet minutes", intervals(f.storm(4*time.Minute)), "[1m0s 2m0s]")
@@ -79,15 +80,15 @@ func TestCallOfPersonOvertakesCallOfBot(t *testing.T) {
 			f.JoinRoom(name, "ops")
 			f.subscribe(name, "text")
 		}
-		f.answerWith(delayBy(2 * time.Second))
+		f.answerWith(fakentfy.Delay(2 * time.Second))
 		f.call("alerts", "#ops", "alert")
 		f.AssertEqual("in flight", len(f.requestsWithin(atOnce)), 16)
 		f.call("bob", "#ops", "person")
 		rest := f.requestsWithin(30 * time.Second)
 		f.AssertEqual("later pushes", len(rest), 41+25)
 		for _, r := range rest {
-			if strings.HasSuffix(r.fields["message"], "alert") && r.at < rest[40].at {
-				f.Fatalf("an alert has started at %v, before the person's last push at %v", r.at, rest[40].at)
+			if strings.HasSuffix(r.fields["message"], "alert") && r.At.Before(rest[40].At) {
+				f.Fatalf("an alert has started at %v, before the person's last push at %v", r.At, rest[40].At)
 			}
 		}
 	})

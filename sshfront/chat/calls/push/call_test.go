@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat/host"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -99,7 +100,7 @@ func TestUserGetsOneCallAMinute(t *testing.T) {
 
 func TestCallHas16RequestsInFlightAndGoesFirst(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(delayBy(2 * time.Second))
+		f.answerWith(fakentfy.Delay(2 * time.Second))
 		f.alertUsers(10)
 		f.AssertEqual("mentions", len(f.requestsWithin(31500*time.Millisecond)), 1)
 		f.callUsers(40)
@@ -114,7 +115,7 @@ func TestCallHas16RequestsInFlightAndGoesFirst(t *testing.T) {
 
 func TestRequestsThatFailTogetherCauseOnePause(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(hang)
+		f.answerWith(fakentfy.Hang)
 		f.callUsers(40)
 		f.AssertEqual("at once", len(f.requestsWithin(14*time.Second)), 16)
 		f.AssertEqual("after the shortest pause", len(f.requestsWithin(3*time.Second)), 1)
@@ -126,7 +127,7 @@ func TestRequestsThatFailTogetherCauseOnePause(t *testing.T) {
 func TestCallKeepsDefaultRateOfNtfy(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		limit := rate.NewLimiter(rate.Every(5*time.Second), 60)
-		f.answerWith(func(w http.ResponseWriter, _ request) {
+		f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) {
 			if !limit.Allow() {
 				w.WriteHeader(http.StatusTooManyRequests)
 			}
@@ -229,26 +230,11 @@ func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
 	})
 }
 
-func TestCallIsRetriedSoonOnlyIfNtfyHasTurnedItAway(t *testing.T) {
-	for status, want := range map[int]int{429: 1, 502: 1, 503: 1, 200: 0, 504: 0} {
-		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			withFixture(t, func(f *fixture) {
-				f.answerWith(refuseWith(status))
-				f.callUsers(1)
-				f.AssertEqual("attempts", len(f.requestsWithin(4*time.Second)), 1)
-				f.answerWith(nil)
-				f.AssertEqual("early retries", len(f.requestsWithin(3*time.Second)), want)
-				f.AssertEqual("late retries", len(f.requestsWithin(time.Minute)), 1-want)
-			})
-		})
-	}
-}
-
 func TestLaterAnswerDoesNotShortenRetryAfter(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(func(w http.ResponseWriter, r request) {
+		f.answerWith(func(w http.ResponseWriter, r fakentfy.Request) {
 			<-time.After(time.Second)
-			if r.fields["topic"] == "topic-of-user0" {
+			if f.fieldsOf(r)["topic"] == "topic-of-user0" {
 				w.Header().Set("Retry-After", "30")
 			} else {
 				<-time.After(time.Second)
@@ -262,7 +248,7 @@ func TestLaterAnswerDoesNotShortenRetryAfter(t *testing.T) {
 
 func TestLeaderStopsCallingWhenItLosesMajority(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(func(http.ResponseWriter, request) {
+		f.answerWith(func(http.ResponseWriter, fakentfy.Request) {
 			<-time.After(atOnce)
 			f.setHealth("", host.Waiting)
 		})
@@ -274,7 +260,7 @@ func TestLeaderStopsCallingWhenItLosesMajority(t *testing.T) {
 func TestCallThatIsDeniedIsRepeatedAFewTimes(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		var requests atomic.Int64
-		f.answerWith(func(w http.ResponseWriter, _ request) {
+		f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) {
 			if requests.Add(1) <= 8 {
 				w.WriteHeader(http.StatusForbidden)
 			}

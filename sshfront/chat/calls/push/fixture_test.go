@@ -3,10 +3,8 @@ package push_test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +20,7 @@ import (
 	"moniker/sshfront/chat/host"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -30,30 +29,33 @@ func TestMain(m *testing.M) { fakecluster.Main(m) }
 
 const token = "tk_secret"
 
-// request records one HTTP request to the stand-in for ntfy.
+// request is a check or a push.
 type request struct {
-	*http.Request
-	at     time.Duration     // since the start of the test
-	fields map[string]string // numbers are formatted
+	fakentfy.Request
+	fields map[string]string // of a push
+}
+
+// ownHeaders returns the headers without those that net/http adds.
+func (r request) ownHeaders() http.Header {
+	own := r.Header.Clone()
+	for _, name := range []string{"Accept-Encoding", "Content-Length", "User-Agent"} {
+		own.Del(name)
+	}
+	return own
 }
 
 // fixture has a leader that pushes to a stand-in for ntfy. alice is offline, and has "push text".
 type fixture struct {
 	*fronttest.Fixture
-	server *fronttest.Server
-	log    fake.Tape
-	began  time.Time
+	server    *fronttest.Server
+	ntfy      *fakentfy.InMemory
+	log       fake.Tape
+	refreshes atomic.Int64
 
-	mu       sync.Mutex
-	health   host.Health
-	others   map[string]pushstate.Report // the reports of the other voters
-	own      func() pushstate.Report
-	handler  func(http.ResponseWriter, request)
-	requests []request // the pushes
-
-	checkHandler func(http.ResponseWriter, request)
-	checks       []request
-	refreshes    atomic.Int64
+	mu     sync.Mutex
+	health host.Health
+	others map[string]pushstate.Report // the reports of the other voters
+	own    func() pushstate.Report
 }
 
 // Offer, OfVoters and Refresh implement push.Reports.
@@ -75,18 +77,23 @@ func (f *fixture) setOther(s pushstate.State) {
 	f.others = map[string]pushstate.Report{"n2": {State: s}}
 }
 
-func withFixture(t *testing.T, test func(*fixture)) {
+// withFixture runs a test in virtual time. The functions in configure run before the node starts.
+func withFixture(t *testing.T, test func(*fixture), configure ...func(*sshfront.Config)) {
 	fronttest.WithFixture(t, func(base *fronttest.Fixture) {
-		f := &fixture{Fixture: base, began: time.Now()}
+		f := &fixture{Fixture: base, ntfy: fakentfy.NewInMemory(base.T)}
+		f.ntfy.SetFault(fakentfy.Deny(http.StatusForbidden), fakentfy.Subscription) // Package tap tests the button.
 		f.setHealth("n1", host.Serving)
 		f.server = fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) {
-			c.Push.URL, c.Push.Token, c.Push.Transport = "https://ntfy.example.org", token, f
+			c.Push.URL, c.Push.Token, c.Push.Transport = "https://ntfy.example.org", token, f.ntfy
 			c.Push.Reports = f
 			c.Logger = hclog.New(&hclog.LoggerOptions{Output: &f.log, Level: hclog.Trace})
 			c.Health = func() host.Health {
 				f.mu.Lock()
 				defer f.mu.Unlock()
 				return f.health
+			}
+			for _, change := range configure {
+				change(c)
 			}
 		})
 		f.subscribe("alice", "text")
@@ -109,99 +116,43 @@ func (f *fixture) setHealth(leader string, s host.HealthState) {
 	f.health = host.Health{Leader: leader, State: s}
 }
 
-// answerWith sets how ntfy answers. A push is accepted if the handler is nil or sends nothing.
-func (f *fixture) answerWith(handler func(http.ResponseWriter, request)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.handler = handler
-}
+// answerWith sets the fault of pushes.
+func (f *fixture) answerWith(fault fakentfy.Fault) { f.ntfy.SetFault(fault, fakentfy.Push) }
 
-// answerAllWith sets how ntfy answers both pushes and checks.
-func (f *fixture) answerAllWith(handler func(http.ResponseWriter, request)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.handler = handler
-	f.checkHandler = handler
-}
-
-func hang(_ http.ResponseWriter, r request) { <-r.Context().Done() }
-
-func delayBy(d time.Duration) func(http.ResponseWriter, request) {
-	return func(http.ResponseWriter, request) { <-time.After(d) }
-}
-
-// refuseWith answers with a web page that quotes the secrets of the request.
-func refuseWith(status int) func(http.ResponseWriter, request) {
-	return func(w http.ResponseWriter, r request) {
-		w.Header().Set("Location", "https://elsewhere.example.org/")
-		w.WriteHeader(status)
-		io.WriteString(w, "<p>"+r.fields["topic"]+r.Header.Get("Authorization"))
-	}
-}
-
-// denyWith answers as ntfy does if it refuses the token or the topic.
-func denyWith(status int) func(http.ResponseWriter, request) {
-	return func(w http.ResponseWriter, _ request) {
-		w.WriteHeader(status)
-		fmt.Fprintf(w, `{"code":%d01,"http":%[1]d}`, status)
-	}
-}
-
-// receive records a push or a check, and returns its handler.
-func (f *fixture) receive(r request) func(http.ResponseWriter, request) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if r.Method == http.MethodGet {
-		f.checks = append(f.checks, r)
-		return f.checkHandler
-	}
-	var fields map[string]any
-	if err := json.NewDecoder(r.Body).Decode(&fields); err != nil {
-		f.Error(err)
-	}
-	for name, value := range fields {
-		r.fields[name] = fmt.Sprint(value)
-	}
-	f.requests = append(f.requests, r)
-	return f.handler
-}
-
-func (f *fixture) RoundTrip(raw *http.Request) (*http.Response, error) {
-	r := request{Request: raw, at: time.Since(f.began), fields: map[string]string{}}
-	if strings.HasPrefix(raw.URL.Path, "/answers-") { // Package tap tests the button.
-		return &http.Response{StatusCode: http.StatusForbidden, Body: http.NoBody}, nil
-	}
-	w := httptest.NewRecorder()
-	if handler := f.receive(r); handler != nil {
-		handler(w, r)
-	}
-	if err := raw.Context().Err(); err != nil {
-		return nil, err
-	}
-	if w.Code == http.StatusOK && w.Body.Len() == 0 && !w.Flushed {
-		w.WriteString(`{"id":"sPs71M8A2T"}`)
-	}
-	return w.Result(), nil
+// answerAllWith sets the fault of both pushes and checks.
+func (f *fixture) answerAllWith(fault fakentfy.Fault) {
+	f.ntfy.SetFault(fault, fakentfy.Push, fakentfy.Check)
 }
 
 // checksWithin waits, and returns the checks since its last call.
-func (f *fixture) checksWithin(d time.Duration) []request {
+func (f *fixture) checksWithin(d time.Duration) (all []request) {
 	f.Wait(d)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	all := f.checks
-	f.checks = nil
+	for _, r := range f.ntfy.Take(fakentfy.Check) {
+		all = append(all, request{Request: r})
+	}
 	return all
 }
 
 // requestsWithin waits, and returns the pushes since its last call.
-func (f *fixture) requestsWithin(d time.Duration) []request {
+func (f *fixture) requestsWithin(d time.Duration) (all []request) {
 	f.Wait(d)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	all := f.requests
-	f.requests = nil
+	for _, r := range f.ntfy.Take(fakentfy.Push) {
+		all = append(all, request{r, f.fieldsOf(r)})
+	}
 	return all
+}
+
+// fieldsOf returns the fields of a push, with formatted numbers.
+func (f *fixture) fieldsOf(r fakentfy.Request) map[string]string {
+	var values map[string]any
+	if err := json.Unmarshal(r.Content, &values); err != nil {
+		f.Error(err)
+	}
+	fields := map[string]string{}
+	for name, value := range values {
+		fields[name] = fmt.Sprint(value)
+	}
+	return fields
 }
 
 func (f *fixture) expectWithin(d time.Duration, want ...string) {
@@ -217,7 +168,7 @@ func (f *fixture) expectWithin(d time.Duration, want ...string) {
 func intervals(all []request) string {
 	var gaps []time.Duration
 	for i := 1; i < len(all); i++ {
-		gaps = append(gaps, all[i].at-all[i-1].at)
+		gaps = append(gaps, all[i].At.Sub(all[i-1].At))
 	}
 	return fmt.Sprint(gaps)
 }

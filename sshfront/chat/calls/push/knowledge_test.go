@@ -9,35 +9,31 @@ import (
 	"moniker/sshfront/chat/calls/pushstate"
 )
 
-// learn returns the knowledge and the time after a story. Its steps are "check:STATUS", "TOPIC:STATUS" for a push, and
-// durations. The status 0 means no answer, "hang" means a timeout, and a final p means that a proxy has answered.
-func learn(t *testing.T, story string, hasToken bool) (k knowledge, now time.Time) {
+// learn returns the knowledge and the time after a story. Its steps are "check:STATUS", "push:STATUS" and durations. The
+// status 0 means no answer, and a final p means that a proxy has answered.
+func learn(t *testing.T, story string) (k knowledge, now time.Time) {
 	now = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for step := range strings.FieldsSeq(story) {
 		if d, err := time.ParseDuration(step); err == nil {
 			now = now.Add(d)
 			continue
 		}
-		topic, result, _ := strings.Cut(step, ":")
-		began := now
-		if result == "hang" {
-			result = "0"
-			now = now.Add(requestTimeout)
-		}
+		kind, result, _ := strings.Cut(step, ":")
 		result, byProxy := strings.CutSuffix(result, "p")
 		status, err := strconv.Atoi(result)
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := observation{answer: answer{status: status}, began: began, at: now, hasToken: hasToken}
-		if topic != "check" {
-			o.topic = topic
-			o.accepted = status == 200 && !byProxy
-		}
+		a := answer{status: status}
 		if status >= 400 && !byProxy {
-			o.code = 100*status + 1
+			a.code = 100*status + 1
 		}
-		k = k.after(o)
+		if kind == "check" {
+			k = k.afterCheck(a)
+		} else {
+			a.accepted = status == 200 && !byProxy
+			k = k.afterPush(a, now)
+		}
 	}
 	return k, now
 }
@@ -45,65 +41,51 @@ func learn(t *testing.T, story string, hasToken bool) (k knowledge, now time.Tim
 func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 	const working, limited, failing = pushstate.Working, pushstate.Limited, pushstate.Failing
 	for _, c := range []struct {
-		story   string
-		noToken bool
-		state   pushstate.State
-		cause   string
+		story string
+		state pushstate.State
+		cause string
 	}{
-		{story: "", state: working},
-		{story: "check:0", state: working},
-		{story: "a:0", state: working},
-		{story: "check:0 check:200 check:0", state: working},
-		{story: "a:0 a:200 a:0", state: working},
-		{story: "check:0 check:0 24h", state: failing, cause: "cannot be reached"},
-		{story: "a:502 check:503", state: failing, cause: "HTTP 503"},
-		{story: "a:504 b:504", state: failing, cause: "HTTP 504"},
-		{story: "check:401 check:401", state: failing, cause: "--push-token"},
-		{story: "check:401p check:401p", state: failing, cause: "not from an ntfy server"},
-		{story: "check:0 check:0 check:200", state: working},
-		{story: "check:401 check:401 a:200", state: working},
-		{story: "a:0 check:0 a:0 check:0 check:200 a:0", state: working},
+		{"", working, ""},
 
-		// A proxy may refuse checks only, or pushes only.
-		{story: "check:403p check:403p check:404p check:500 check:429", state: working},
-		{story: "check:0 check:0 check:404p", state: working},
-		{story: "a:504 check:200 a:504 check:200 14m", state: failing, cause: "HTTP 504"},
-		{story: "a:504 check:200 a:504 15m", state: working},
-		{story: "a:hang check:200", state: failing, cause: "cannot be reached"},
-		{story: "a:hang 2m", state: working},
-		{story: "a:hang 50s a:hang 14m", state: failing, cause: "cannot be reached"},
-		{story: "a:hang a:200", state: working},
-		{story: "a:hang check:0 check:0 check:200", state: working},
-		{story: "a:500 check:0 check:0 check:200", state: failing, cause: "HTTP 500"},
-		{story: "a:403p check:200", state: failing, cause: "not from an ntfy server"},
-		{story: "a:200p", state: failing, cause: "not from an ntfy server"},
+		// A node fails while its last two checks have got no answer.
+		{"check:0", working, ""},
+		{"check:0 check:200 check:0", working, ""},
+		{"check:0 push:200 check:0", working, ""},
+		{"check:0 check:0 24h", failing, "cannot be reached"},
+		{"check:502 check:503", failing, "HTTP 503"},
+		{"check:504 check:504", failing, "HTTP 504"},
+		{"check:401 check:401", failing, "--push-token"},
+		{"check:401p check:401p", failing, "not from an ntfy server"},
+		{"check:0 check:0 check:200", working, ""},
+		{"check:401 check:401 push:200", working, ""},
 
-		{story: "a:500 check:200 14m", state: failing, cause: "HTTP 500"},
-		{story: "a:500 15m", state: working},
-		{story: "a:500 b:200", state: working},
+		// A proxy may refuse only checks.
+		{"check:403p check:403p check:404p check:500 check:429", working, ""},
+		{"check:0 check:0 check:404p", working, ""},
 
-		{story: "a:403 14m", state: failing, cause: "--push-token"},
-		{story: "a:403 15m", state: working},
-		{story: "a:403 check:200 24h", noToken: true, state: failing, cause: "--push-token"},
-		{story: "a:403 a:200", noToken: true, state: working},
-		{story: "a:403p 15m", noToken: true, state: working},
-		{story: "b:200 a:403 1m a:403", state: working},
-		{story: "b:200 a:403 b:200 c:403", noToken: true, state: working},
-		{story: "b:200 a:403 b:403", state: failing, cause: "--push-token"},
-		{story: "a:403 b:200 1m a:403", state: working},
-		{story: "b:200 a:403 1m a:200 1m a:403", state: failing, cause: "--push-token"},
-		{story: "a:403 1m b:200 1m a:403", state: failing, cause: "--push-token"},
-		{story: "b:200 a:403 16m a:403", state: failing, cause: "--push-token"},
-		{story: "b:200 a:403 10m b:200 a:403 6m a:403", state: working},
-		{story: "b:200 2s a:403", state: failing, cause: "--push-token"},
+		// A node fails for 2 minutes after a push that ntfy has not accepted, whatever the checks say.
+		{"push:0 119s", failing, "cannot be reached"},
+		{"push:0 2m", working, ""},
+		{"push:500 check:200 119s", failing, "HTTP 500"},
+		{"push:502 check:0 check:0 check:200 119s", failing, "HTTP 502"},
+		{"push:504 1m push:503 119s", failing, "HTTP 503"},
+		{"push:504 1m push:503 2m", working, ""},
+		{"push:200 push:403 119s", failing, "--push-token"},
+		{"push:403 2m", working, ""},
+		{"push:403p", failing, "not from an ntfy server"},
+		{"push:200p", failing, "not from an ntfy server"},
+		{"push:500 check:0 check:0 push:200", working, ""},
 
-		{story: "a:429 check:200 4m", state: limited, cause: "limit"},
-		{story: "a:429 5m", state: working},
-		{story: "a:429 a:200 4m", state: limited, cause: "limit"},
-		{story: "a:429 check:0 check:0", state: failing, cause: "cannot be reached"},
-		{story: "check:401 check:401 a:429 check:429", state: failing, cause: "--push-token"},
+		// A 429 limits a node for 5 minutes.
+		{"push:429 check:200 299s", limited, "limit"},
+		{"push:429 5m", working, ""},
+		{"push:429 push:200 299s", limited, "limit"},
+		{"push:500 push:429 119s", failing, "HTTP 500"},
+		{"push:500 push:429 2m", limited, "limit"},
+		{"push:429 check:0 check:0", failing, "cannot be reached"},
+		{"check:401 check:401 push:429 check:429", failing, "--push-token"},
 	} {
-		k, now := learn(t, c.story, !c.noToken)
+		k, now := learn(t, c.story)
 		got := k.report(now)
 		if got.State != c.state || !strings.Contains(got.Cause, c.cause) || (got.Cause == "") != (c.cause == "") {
 			t.Errorf("after %q: got %+v, want %s and %q", c.story, got, c.state, c.cause)
@@ -114,15 +96,15 @@ func TestWhatNodeKnowsAboutNtfy(t *testing.T) {
 func TestWhenNextCheckIsDue(t *testing.T) {
 	for story, want := range map[string][2]time.Duration{ // without and with a recent call
 		"check:200":                     {time.Minute, 5 * time.Second},
-		"a:500":                         {time.Minute, 5 * time.Second},
-		"a:0":                           {0, 0},
+		"push:0":                        {time.Minute, 5 * time.Second},
+		"check:0":                       {0, 0},
 		"check:401":                     {0, 0},
 		"check:0 check:429":             {time.Minute, 5 * time.Second},
 		"check:0 check:0":               {5 * time.Second, 5 * time.Second},
 		"check:401 check:401":           {5 * time.Minute, 5 * time.Minute},
 		"check:401 check:401 check:429": {5 * time.Minute, 5 * time.Minute},
 	} {
-		k, _ := learn(t, story, true)
+		k, _ := learn(t, story)
 		if got := [2]time.Duration{k.checkInterval(false), k.checkInterval(true)}; got != want {
 			t.Errorf("after %q: got %v, want %v", story, got, want)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 )
 
@@ -25,8 +26,8 @@ func TestRequestHasUsersTextOnlyInMessageAndFitsNtfy(t *testing.T) {
 				f.Fatalf("%d pushes, want 1", len(all))
 			}
 			r, text := all[0], all[0].fields["message"]
-			f.AssertEqual("request", r.Method+" "+r.URL.String(), "POST https://ntfy.example.org/")
-			f.AssertEqual("headers", r.Header, http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}})
+			f.AssertEqual("request", r.Method+" "+r.Host+r.RequestURI, "POST ntfy.example.org/")
+			f.AssertEqual("headers", r.ownHeaders(), http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}})
 			f.AssertEqual("fields", r.fields, map[string]string{"topic": "topic-of-alice", "title": "moniker", "message": text})
 			if len(text) >= 4096 || r.ContentLength >= 8192 || strings.Contains(text, "\ufffd") || strings.Count(text, "\n") != 5 {
 				f.Errorf("a request of %d bytes has the message %q", r.ContentLength, text)
@@ -36,15 +37,15 @@ func TestRequestHasUsersTextOnlyInMessageAndFitsNtfy(t *testing.T) {
 }
 
 func TestFailedPushIsRetriedCountedAndGivenUp(t *testing.T) {
-	for want, handler := range map[string]func(http.ResponseWriter, request){
-		"cannot be reached":                  hang,
-		"not from an ntfy server (HTTP 200)": refuseWith(200),
-		"not from an ntfy server (HTTP 307)": refuseWith(307),
-		"check --push-token":                 denyWith(401),
-		"not from an ntfy server (HTTP 401)": refuseWith(401),
-		"not from an ntfy server (HTTP 403)": refuseWith(403),
-		"limit of the ntfy server":           refuseWith(429),
-		"HTTP 502":                           refuseWith(502),
+	for want, handler := range map[string]fakentfy.Fault{
+		"cannot be reached":                  fakentfy.Hang,
+		"not from an ntfy server (HTTP 200)": fakentfy.WebPage(200),
+		"not from an ntfy server (HTTP 307)": fakentfy.WebPage(307),
+		"check --push-token":                 fakentfy.Deny(401),
+		"not from an ntfy server (HTTP 401)": fakentfy.WebPage(401),
+		"not from an ntfy server (HTTP 403)": fakentfy.WebPage(403),
+		"limit of the ntfy server":           fakentfy.WebPage(429),
+		"HTTP 502":                           fakentfy.WebPage(502),
 	} {
 		t.Run(want, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
@@ -72,7 +73,7 @@ func (f *fixture) alertUsers(n int) {
 func TestDefaultRateOfNtfyIsKeptAfterOneRefusal(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		limit := rate.NewLimiter(rate.Every(5*time.Second), 60)
-		f.answerWith(func(w http.ResponseWriter, _ request) {
+		f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) {
 			if !limit.Allow() {
 				w.WriteHeader(http.StatusTooManyRequests)
 			}
@@ -86,10 +87,10 @@ func TestDefaultRateOfNtfyIsKeptAfterOneRefusal(t *testing.T) {
 
 func TestFailuresPauseAllRequests(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(refuseWith(401))
+		f.answerWith(fakentfy.WebPage(401))
 		f.alertUsers(10)
 		f.AssertEqual("intervals", intervals(f.requestsWithin(4*time.Minute)), "[5s 10s 20s 40s 1m0s 1m0s]")
-		f.answerWith(func(w http.ResponseWriter, _ request) {
+		f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) {
 			w.Header().Set("Retry-After", "120")
 			w.WriteHeader(http.StatusServiceUnavailable)
 		})
@@ -101,7 +102,7 @@ func TestFailuresPauseAllRequests(t *testing.T) {
 
 func TestForbiddenTopicDelaysNoOtherUser(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(refuseWith(403))
+		f.answerWith(fakentfy.WebPage(403))
 		f.alertUsers(3)
 		f.AssertEqual("requests", len(f.requestsWithin(32*time.Second)), 3)
 	})
@@ -109,7 +110,7 @@ func TestForbiddenTopicDelaysNoOtherUser(t *testing.T) {
 
 func TestHangingNtfyDelaysNeitherTypingNorShutdown(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(hang)
+		f.answerWith(fakentfy.Hang)
 		alice := f.server.LogIn("alice")
 		f.alertUsers(1)
 		f.Wait(30 * time.Second)
@@ -127,9 +128,11 @@ func TestHangingNtfyDelaysNeitherTypingNorShutdown(t *testing.T) {
 func TestProgramsGetResultOfNotifyTest(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		for status, want := range map[int]string{200: "has accepted a test push", 403: "No push was sent"} {
-			f.answerWith(func(w http.ResponseWriter, _ request) {
+			f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) {
 				<-time.After(2 * time.Second)
-				w.WriteHeader(status)
+				if status != http.StatusOK {
+					w.WriteHeader(status)
+				}
 			})
 			pipe := f.server.LogInWithKey("alice", "alice", false)
 			pipe.Type("/notify test\n/quit\n")
@@ -166,10 +169,7 @@ func TestStatus200WithoutMessageIDIsFailure(t *testing.T) {
 	for _, body := range []string{"", "OK", "{}", `{"id":7}`, `{"id":"cut`} {
 		t.Run(body, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
-				f.answerWith(func(w http.ResponseWriter, _ request) {
-					fmt.Fprint(w, body)
-					w.(http.Flusher).Flush()
-				})
+				f.answerWith(func(w http.ResponseWriter, _ fakentfy.Request) { fmt.Fprint(w, body) })
 				f.Post("bob", "ops", "alice: look")
 				f.AssertEqual("requests", len(f.requestsWithin(100*time.Second)), 2)
 				f.AssertEqual("sent", f.server.Srv.Counts().PushesSent, int64(0))

@@ -1,6 +1,7 @@
 package push_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/host"
 	"moniker/test/support/fakecluster"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -81,7 +83,7 @@ func TestMessageAndRightsAreCheckedBeforeEachPush(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
-				f.answerWith(refuseWith(503))
+				f.answerWith(fakentfy.WebPage(503))
 				at := f.Post("bob", "ops", "alice: look")
 				f.expectWithin(time.Minute, "#ops bob: alice: look")
 				change(f, at)
@@ -137,6 +139,31 @@ func TestPushesSlowDownUntilUserReads(t *testing.T) {
 		f.AssertEqual("after leaving a room", intervals(mentionFor(2)), "[1m0s]")
 		f.Wait(16 * time.Minute)
 		f.AssertEqual("after a quiet period", intervals(mentionFor(2)), "[1m0s]")
+	})
+}
+
+func TestOnlyPushesAtLongestIntervalReplaceEachOther(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		assertIDs := func(what string, d time.Duration, want string) {
+			f.Helper()
+			var ids []string
+			for _, r := range f.requestsWithin(d) {
+				ids = append(ids, cmp.Or(strings.TrimPrefix(r.fields["sequence_id"], "unread-"), "none"))
+			}
+			f.AssertEqual(what, strings.Join(ids, " "), want)
+		}
+		for range 80 {
+			f.Post("bob", "ops", "alice: again")
+			f.Wait(time.Minute)
+		}
+		assertIDs("mentions", 0, "none none none none 4 5 6 0 1 2 3 4 5")
+		f.call("bob", "#ops", "outage")
+		assertIDs("a call", time.Second, "none")
+		f.server.LogInBot("alice", "").Send(`{"do":"command","text":"/notify test"}`)
+		assertIDs("a test", time.Second, "none")
+		f.markRead("#spare", f.Post("bob", "spare", "another room"))
+		f.Post("bob", "lobby", "alice: again")
+		assertIDs("after reading", 2*time.Minute, "none")
 	})
 }
 

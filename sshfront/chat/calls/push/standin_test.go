@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/host"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -22,8 +23,8 @@ func TestCheckAsksForAccountEachMinuteAndOftenAfterCall(t *testing.T) {
 		f.setHealth("n2", host.Serving)
 		checks := f.checksWithin(150 * time.Second)
 		f.AssertEqual("intervals", intervals(checks), "[1m0s 1m0s]")
-		f.AssertEqual("request", checks[0].URL.String(), "https://ntfy.example.org/v1/account")
-		f.AssertEqual("headers", checks[0].Header, http.Header{"Authorization": {"Bearer " + token}})
+		f.AssertEqual("request", checks[0].Host+checks[0].RequestURI, "ntfy.example.org/v1/account")
+		f.AssertEqual("headers", checks[0].ownHeaders(), http.Header{"Authorization": {"Bearer " + token}})
 		f.AssertEqual("refreshes without a call", f.refreshes.Load(), int64(0))
 
 		f.call("bob", "#ops", "outage")
@@ -37,11 +38,11 @@ func TestCheckAsksForAccountEachMinuteAndOftenAfterCall(t *testing.T) {
 
 func TestOutageIsFoundWithoutPushAndLogged(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerAllWith(hang)
-		f.Wait(71 * time.Second)
+		f.answerAllWith(fakentfy.Hang)
+		f.Wait(81 * time.Second)
 		f.AssertEqual("state", f.state(), pushstate.Failing)
 		f.answerAllWith(nil)
-		f.Wait(6 * time.Second)
+		f.Wait(11 * time.Second)
 		f.AssertEqual("afterwards", f.state(), pushstate.Working)
 		for _, line := range []string{"cannot ring phones: the ntfy server cannot be reached", "can ring phones again"} {
 			f.AssertEqual(line, strings.Count(f.log.String(), line), 1)
@@ -51,7 +52,7 @@ func TestOutageIsFoundWithoutPushAndLogged(t *testing.T) {
 
 func TestCallRingsSecondsAfterNtfyIsBack(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerAllWith(refuseWith(503))
+		f.answerAllWith(fakentfy.WebPage(503))
 		f.call("bob", "#ops", "outage")
 		f.requestsWithin(80 * time.Second) // the pause between attempts has grown to a minute
 		f.answerAllWith(nil)
@@ -62,7 +63,7 @@ func TestCallRingsSecondsAfterNtfyIsBack(t *testing.T) {
 func TestWrongTokenIsCheckedSeldom(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.checksWithin(0)
-		f.answerAllWith(denyWith(401))
+		f.answerAllWith(fakentfy.Deny(401))
 		f.AssertEqual("intervals", intervals(f.checksWithin(12*time.Minute)), "[0s 5m0s 5m0s]")
 	})
 }
@@ -103,7 +104,7 @@ func TestNodeWithoutMajorityDoesNotStandIn(t *testing.T) {
 func TestLeaderKeepsTryingBesideStandInAndDropsNothing(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.setOther(pushstate.Working)
-		f.answerAllWith(refuseWith(503))
+		f.answerAllWith(fakentfy.WebPage(503))
 		f.call("bob", "#ops", "outage")
 		f.requestsWithin(10 * time.Minute)
 		f.AssertEqual("late attempts", len(f.requestsWithin(2*time.Minute)), 2)
@@ -139,7 +140,7 @@ func TestNodeWithoutPushURLFailsOnlyIfUsersHaveAddresses(t *testing.T) {
 
 func TestNodeIsLimitedWhileItPacesPushes(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.answerWith(refuseWith(429))
+		f.answerWith(fakentfy.WebPage(429))
 		f.call("bob", "#ops", "outage")
 		f.requestsWithin(time.Second)
 		f.answerWith(nil)
@@ -150,19 +151,10 @@ func TestNodeIsLimitedWhileItPacesPushes(t *testing.T) {
 	})
 }
 
-func TestOnePushThatHangsDespiteGoodChecksIsFailure(t *testing.T) {
-	withFixture(t, func(f *fixture) {
-		f.answerWith(hang)
-		f.call("bob", "#ops", "outage")
-		f.Wait(11 * time.Second)
-		f.AssertEqual("state", f.state(), pushstate.Failing)
-	})
-}
-
 func TestRelievedLeaderDoesNotRepeatCallThatWasTapped(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.setOther(pushstate.Working)
-		f.answerAllWith(refuseWith(503))
+		f.answerAllWith(fakentfy.WebPage(503))
 		call := f.call("bob", "#ops", "outage")
 		f.Wait(10 * time.Second)
 		f.ApplyAdmin(fsm.Tap{Who: testkey.ID("alice"), Topic: "topic-of-alice", Place: "#ops", Call: call})

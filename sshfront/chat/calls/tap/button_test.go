@@ -25,7 +25,7 @@ func TestButtonAnswersCallOnce(t *testing.T) {
 
 		before := f.applied()
 		f.tap(p)
-		f.ntfy.breakStreams()
+		f.ntfy.EndSubscriptions()
 		f.Wait(time.Minute)
 		f.AssertEqual("entries after a repeated tap and a replay", f.applied(), before)
 	})
@@ -48,7 +48,7 @@ func TestButtonAnswersNewestCallOfEachPlaceThatPushShows(t *testing.T) {
 		}
 		f.call("#ops", "starts the minute of alice's phone")
 		f.WaitIdle()
-		f.ntfy.takePushes()
+		f.takePushes()
 
 		f.call("#a", "does not fit into the five lines")
 		f.call("#ops", "older")
@@ -127,7 +127,7 @@ func TestPushTextShowsOnlyCallsInOpenRooms(t *testing.T) {
 		carol := f.server.LogIn("carol")
 		carol.Type("/set push on\r")
 		carol.WaitForText("and the text of a call in an open room.")
-	}, func(_ *standIn, c *sshfront.Config) { c.Push.CallText = true })
+	}, func(_ *fixture, c *sshfront.Config) { c.Push.CallText = true })
 }
 
 func TestNodeThatTakesOverPushesOnlyCallsThatAreNewerThanTappedOnes(t *testing.T) {
@@ -136,7 +136,7 @@ func TestNodeThatTakesOverPushesOnlyCallsThatAreNewerThanTappedOnes(t *testing.T
 		f.call("#ops", "older")
 		ops, spare := f.call("#ops", "tapped"), f.call("#spare", "tapped")
 		newer := f.call("#spare", "waits for the phone's interval")
-		f.ntfy.post(mint("alice", ops, spare))
+		f.ntfy.Publish(topic, mint("alice", ops, spare))
 		f.WaitIdle()
 		f.assertComing("alice #ops", "alice #spare")
 		f.setLeader("n1")
@@ -148,7 +148,7 @@ func TestNodeThatPushesSkipsNoCallAfterTap(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.call("#ops", "first")
 		f.WaitIdle()
-		first := f.ntfy.takePushes()[0]
+		first := f.takePushes()[0]
 		second := f.call("#ops", "second")
 		f.tap(first)
 		f.AssertEqual("ticket", f.nextPush().Actions[0].Body, mint("alice", second))

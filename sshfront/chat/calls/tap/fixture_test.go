@@ -3,7 +3,6 @@ package tap_test
 import (
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,6 +22,7 @@ import (
 	"moniker/sshfront/chat/record"
 	"moniker/test/support/fake"
 	"moniker/test/support/fakecluster"
+	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
 )
 
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { fakecluster.Main(m) }
 // fixture has a leader that uses a stand-in for ntfy. alice, bob and carol are a team, and alice has push.
 type fixture struct {
 	*fronttest.Fixture
-	ntfy   *standIn
+	ntfy   *fakentfy.InMemory
 	server *fronttest.Server
 	log    fake.Tape
 
@@ -40,9 +40,9 @@ type fixture struct {
 }
 
 // withFixture runs a test in virtual time. The functions in setUp run before the node starts.
-func withFixture(t *testing.T, test func(*fixture), setUp ...func(*standIn, *sshfront.Config)) {
+func withFixture(t *testing.T, test func(*fixture), setUp ...func(*fixture, *sshfront.Config)) {
 	fronttest.WithFixture(t, func(base *fronttest.Fixture) {
-		f := &fixture{Fixture: base, ntfy: &standIn{}, leader: "n1"}
+		f := &fixture{Fixture: base, ntfy: fakentfy.NewInMemory(base.T), leader: "n1"}
 		f.ApplyAdmin(fronttest.TeamCommands("alice", "bob", "carol")...)
 		f.subscribe("alice")
 		f.server = fronttest.StartServer(f.T, f.Cluster.N1, func(c *sshfront.Config) {
@@ -50,7 +50,7 @@ func withFixture(t *testing.T, test func(*fixture), setUp ...func(*standIn, *ssh
 			c.Logger = hclog.New(&hclog.LoggerOptions{Output: &f.log, Level: hclog.Trace})
 			c.Health = f.health
 			for _, change := range setUp {
-				change(f.ntfy, c)
+				change(f, c)
 			}
 		})
 		f.WaitIdle()
@@ -89,7 +89,7 @@ func (f *fixture) call(room, text string) id.Event {
 func (f *fixture) nextPush() push {
 	f.Helper()
 	f.Wait(2 * time.Minute)
-	all := f.ntfy.takePushes()
+	all := f.takePushes()
 	if len(all) != 1 {
 		f.Fatalf("the pushes are %+v, want one", all)
 	}
@@ -113,6 +113,7 @@ func (f *fixture) tap(p push) {
 	f.Must(err)
 	response, err := f.ntfy.RoundTrip(request)
 	f.Must(err)
+	response.Body.Close()
 	f.AssertEqual("status of the tap", response.StatusCode, http.StatusOK)
 	f.WaitIdle()
 }
@@ -154,9 +155,4 @@ func mint(name string, calls ...id.Event) string {
 	mac := hmac.New(sha256.New, []byte("topic-of-"+name))
 	io.WriteString(mac, list)
 	return fmt.Sprintf("%s %x", list, mac.Sum(nil)[:16])
-}
-
-func lineOf(message string) string {
-	line, _ := json.Marshal(map[string]string{"id": "sPs71M8A2T", "event": "message", "topic": topic, "message": message})
-	return string(line) + "\n"
 }

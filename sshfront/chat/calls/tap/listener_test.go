@@ -1,8 +1,6 @@
 package tap_test
 
 import (
-	"context"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,6 +9,7 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/calls/tap"
+	"moniker/test/support/fakentfy"
 )
 
 const (
@@ -18,14 +17,14 @@ const (
 	testPost     = "POST ?up=1"
 )
 
-func startingWith(r rules) func(*standIn, *sshfront.Config) {
-	return func(s *standIn, _ *sshfront.Config) { s.set(r) }
+func startingWith(all faults) func(*fixture, *sshfront.Config) {
+	return func(f *fixture, _ *sshfront.Config) { f.setFaults(all) }
 }
 
 func (f *fixture) assertRequestsWithin(d time.Duration, want ...string) {
 	f.Helper()
 	f.Wait(d)
-	f.AssertEqual("requests", strings.Join(f.ntfy.takeRequests(), "\n"), strings.Join(want, "\n"))
+	f.AssertEqual("requests", strings.Join(f.takeRequests(), "\n"), strings.Join(want, "\n"))
 }
 
 // assertFailure checks the cause in the node's report, and that taps do not affect the state of its pushes.
@@ -36,12 +35,6 @@ func (f *fixture) assertFailure(cause string) {
 		want.ClosedTopic = topic
 	}
 	f.AssertEqual("report", f.server.Srv.Host.PushNode.Report(), want)
-}
-
-func silentStream(context.Context) io.Reader { return strings.NewReader("") }
-
-func openThenSilentStream(context.Context) io.Reader {
-	return strings.NewReader(`{"event":"open"}` + "\n")
 }
 
 const (
@@ -61,7 +54,7 @@ func TestTopicIsNamedAfterTokenOrElseCluster(t *testing.T) {
 func TestNodeKeepsOneSubscriptionAndPostsOneTestAnHour(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.assertRequestsWithin(30*time.Minute, subscription, testPost)
-		f.ntfy.breakStreams()
+		f.ntfy.EndSubscriptions()
 		f.assertRequestsWithin(29*time.Minute, subscription)
 		f.assertRequestsWithin(time.Minute, testPost)
 	})
@@ -69,15 +62,15 @@ func TestNodeKeepsOneSubscriptionAndPostsOneTestAnHour(t *testing.T) {
 
 func TestButtonAppearsOnlyWhenTestHasComeBack(t *testing.T) {
 	for name, c := range map[string]struct {
-		rules   rules
+		faults  faults
 		failure string
 		mendsIn time.Duration
 	}{
-		"reading denied": {rules{readStatus: http.StatusForbidden}, subscribeStatus + "403", time.Minute},
-		"too many":       {rules{readStatus: http.StatusTooManyRequests}, subscribeStatus + "429", time.Minute},
-		"writing denied": {rules{writeStatus: http.StatusForbidden}, postStatus + "403", time.Minute},
-		"buffered":       {rules{stream: silentStream}, silence, time.Minute},
-		"test lost":      {rules{holdsBack: true}, lostTest, time.Hour},
+		"reading denied": {faults{read: fakentfy.Deny(http.StatusForbidden)}, subscribeStatus + "403", time.Minute},
+		"too many":       {faults{read: fakentfy.Deny(http.StatusTooManyRequests)}, subscribeStatus + "429", time.Minute},
+		"writing denied": {faults{write: fakentfy.Deny(http.StatusForbidden)}, postStatus + "403", time.Minute},
+		"buffered":       {faults{read: silentStream}, silence, time.Minute},
+		"test lost":      {faults{write: losePost}, lostTest, time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
@@ -85,42 +78,42 @@ func TestButtonAppearsOnlyWhenTestHasComeBack(t *testing.T) {
 				f.assertFailure(c.failure)
 				f.assertLogged(c.failure)
 				f.AssertEqual("warnings", strings.Count(f.log.String(), "cannot receive taps"), 1)
-				f.ntfy.set(rules{})
+				f.setFaults(faults{})
 				f.Wait(c.mendsIn)
 				f.assertFailure("")
 				f.AssertEqual("has a button afterwards", f.hasButton(), true)
-			}, startingWith(c.rules))
+			}, startingWith(c.faults))
 		})
 	}
 }
 
 func TestButtonStaysUntilNtfyRefusesTopicAndEveryFailureIsReported(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		for _, c := range []struct {
-			rules     rules
+		for i, c := range []struct {
+			faults    faults
 			wait      time.Duration
 			failure   string
 			hasButton bool
 		}{
-			{rules{}, time.Second, "", true},
-			{rules{stream: silentStream}, time.Minute, silence, true},
-			{rules{}, time.Minute, "", true},
-			{rules{stream: openThenSilentStream}, 2 * time.Minute, silence, true},
-			{rules{readStatus: http.StatusBadGateway}, time.Minute, subscribeStatus + "502", true},
-			{rules{readStatus: http.StatusTooManyRequests}, time.Minute, subscribeStatus + "429", true},
-			{rules{readStatus: http.StatusForbidden}, time.Minute, subscribeStatus + "403", false},
-			{rules{readStatus: http.StatusBadGateway}, time.Minute, subscribeStatus + "502", false},
-			{rules{}, time.Minute, "", true},
-			{rules{readStatus: http.StatusNotFound}, time.Minute, subscribeStatus + "404", false},
-			{rules{}, 5 * time.Second, "", true},
-			{rules{holdsBack: true}, time.Hour, lostTest, true},
-			{rules{writeStatus: http.StatusTooManyRequests}, time.Hour, postStatus + "429", true},
-			{rules{writeStatus: http.StatusForbidden}, time.Minute, postStatus + "403", false},
-			{rules{}, time.Minute, "", true},
+			{faults{}, time.Second, "", true},
+			{faults{read: silentStream}, time.Minute, silence, true},
+			{faults{}, time.Minute, "", true},
+			{faults{read: openThenSilentStream}, 2 * time.Minute, silence, true},
+			{faults{read: fakentfy.Deny(http.StatusBadGateway)}, time.Minute, subscribeStatus + "502", true},
+			{faults{read: fakentfy.Deny(http.StatusTooManyRequests)}, time.Minute, subscribeStatus + "429", true},
+			{faults{read: fakentfy.Deny(http.StatusForbidden)}, time.Minute, subscribeStatus + "403", false},
+			{faults{read: fakentfy.Deny(http.StatusBadGateway)}, time.Minute, subscribeStatus + "502", false},
+			{faults{}, time.Minute, "", true},
+			{faults{read: fakentfy.Deny(http.StatusNotFound)}, time.Minute, subscribeStatus + "404", false},
+			{faults{}, 5 * time.Second, "", true},
+			{faults{write: losePost}, time.Hour, lostTest, true},
+			{faults{write: fakentfy.Deny(http.StatusTooManyRequests)}, time.Hour, postStatus + "429", true},
+			{faults{write: fakentfy.Deny(http.StatusForbidden)}, time.Minute, postStatus + "403", false},
+			{faults{}, time.Minute, "", true},
 		} {
-			f.Logf("%+v", c)
-			f.ntfy.set(c.rules)
-			f.ntfy.breakStreams()
+			f.Logf("step %d", i)
+			f.setFaults(c.faults)
+			f.ntfy.EndSubscriptions()
 			f.Wait(c.wait)
 			f.assertFailure(c.failure)
 			f.AssertEqual("has a button", f.hasButton(), c.hasButton)
@@ -128,12 +121,25 @@ func TestButtonStaysUntilNtfyRefusesTopicAndEveryFailureIsReported(t *testing.T)
 	})
 }
 
+func TestRightToReadAloneDoesNotBringButtonBack(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		denied := fakentfy.Deny(http.StatusForbidden)
+		f.setFaults(faults{read: denied, write: denied})
+		f.ntfy.EndSubscriptions()
+		f.Wait(10 * time.Second)
+		f.setFaults(faults{write: denied})
+		f.Wait(time.Minute)
+		f.assertFailure(postStatus + "403")
+		f.AssertEqual("has a button", f.hasButton(), false)
+	})
+}
+
 func TestLostTestIsReportedIfStreamEndsBeforeItIsDue(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.ntfy.breakStreams()
+		f.ntfy.EndSubscriptions()
 		f.Wait(time.Minute)
 		f.assertFailure(lostTest)
-	}, startingWith(rules{holdsBack: true}))
+	}, startingWith(faults{write: losePost}))
 }
 
 func TestButtonAvoidsFirebaseWhereNtfyRefusesUnifiedPush(t *testing.T) {
@@ -143,54 +149,42 @@ func TestButtonAvoidsFirebaseWhereNtfyRefusesUnifiedPush(t *testing.T) {
 		f.tap(f.nextPush())
 		f.assertRequestsWithin(0, "POST ?firebase=no")
 		f.assertComing("alice #ops")
-	}, startingWith(rules{limitsUP: true}))
+	}, startingWith(faults{write: refuseUnifiedPush}))
 }
 
 func TestSingleDenialIsNoRefusal(t *testing.T) {
-	withFixture(t, func(f *fixture) { f.assertFailure("") }, startingWith(rules{denials: 1}))
+	withFixture(t, func(f *fixture) { f.assertFailure("") }, startingWith(faults{read: denyOnce()}))
 }
 
 func TestRefusedNodeLeavesRateLimitToPushes(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.assertRequestsWithin(time.Minute, subscription, subscription, subscription, subscription)
-	}, startingWith(rules{readStatus: http.StatusForbidden}))
+	}, startingWith(faults{read: fakentfy.Deny(http.StatusForbidden)}))
 }
 
 func TestNodeDoesNotSubscribeWithRefusedToken(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.ntfy.takeRequests()
+		f.takeRequests()
 		f.assertRequestsWithin(4 * time.Minute)
-		f.ntfy.set(rules{})
+		f.setFaults(faults{})
 		f.assertRequestsWithin(2*time.Minute, subscription, testPost)
-	}, startingWith(rules{readStatus: http.StatusUnauthorized, checkStatus: http.StatusUnauthorized}))
-}
-
-// trickle never ends its line.
-type trickle struct{ ctx context.Context }
-
-func (t trickle) Read(p []byte) (int, error) {
-	select {
-	case <-time.After(time.Second):
-		return copy(p, strings.Repeat("x", 1000)), nil
-	case <-t.ctx.Done():
-		return 0, io.EOF
-	}
+	}, startingWith(faults{read: fakentfy.Deny(http.StatusUnauthorized), check: fakentfy.Deny(http.StatusUnauthorized)}))
 }
 
 func TestTapArrivesAfterStreamHasStalled(t *testing.T) {
-	for name, stream := range map[string]func(context.Context) io.Reader{
+	for name, stream := range map[string]fakentfy.Fault{
 		"silent":       openThenSilentStream,
-		"endless line": func(ctx context.Context) io.Reader { return io.MultiReader(openThenSilentStream(ctx), trickle{ctx}) },
+		"endless line": streamWithEndlessLine,
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
-				f.ntfy.set(rules{})
-				f.ntfy.post(mint("alice", f.call("#ops", "outage")))
+				f.setFaults(faults{})
+				f.ntfy.Publish(topic, mint("alice", f.call("#ops", "outage")))
 				f.Wait(time.Minute)
 				f.assertComing()
 				f.Wait(25 * time.Second)
 				f.assertComing("alice #ops")
-			}, startingWith(rules{stream: stream}))
+			}, startingWith(faults{read: stream}))
 		})
 	}
 }

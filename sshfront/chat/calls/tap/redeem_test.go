@@ -28,10 +28,10 @@ func TestTicketPostsOnlyForItsUser(t *testing.T) {
 		macOfOps := valid[len(valid)-33:]
 		otherID := mint("alice", spare)
 		before := f.applied()
-		f.ntfy.post("", "hello", valid[:len(valid)-1], valid+"0", " "+valid, otherID[:len(otherID)-33]+macOfOps, mint("stranger", ops))
+		f.ntfy.Publish(topic, "", "hello", valid[:len(valid)-1], valid+"0", " "+valid, otherID[:len(otherID)-33]+macOfOps, mint("stranger", ops))
 		f.WaitIdle()
 		f.AssertEqual("entries after invalid tickets", f.applied(), before)
-		f.ntfy.post(valid, mint("carol", spare))
+		f.ntfy.Publish(topic, valid, mint("carol", spare))
 		f.WaitIdle()
 		f.assertComing("alice #ops", "carol #spare")
 	})
@@ -75,7 +75,7 @@ func TestTicketPostsOnlyForCallThatIsAddressedToItsUser(t *testing.T) {
 			withFixture(t, func(f *fixture) {
 				call := prepare(f)
 				before := f.applied()
-				f.ntfy.post(mint("alice", call))
+				f.ntfy.Publish(topic, mint("alice", call))
 				f.WaitIdle()
 				f.AssertEqual("entries", f.applied(), before)
 			})
@@ -88,10 +88,10 @@ func TestTicketIsValidForTwelveHoursAlsoFromArchive(t *testing.T) {
 		ops, spare := f.call("#ops", "outage"), f.call("#spare", "outage")
 		f.OverflowHistory()
 		f.Cluster.AdvanceAndRenew(12*id.Hour - id.Minute)
-		f.ntfy.post(mint("alice", ops))
+		f.ntfy.Publish(topic, mint("alice", ops))
 		f.WaitIdle()
 		f.Cluster.AdvanceAndRenew(2 * id.Minute)
-		f.ntfy.post(mint("alice", spare))
+		f.ntfy.Publish(topic, mint("alice", spare))
 		f.WaitIdle()
 		f.assertComing("alice #ops")
 	})
@@ -102,7 +102,7 @@ func TestUnavailableArchiveStopsOnlyTapsForOlderCalls(t *testing.T) {
 		old := f.call("#ops", "outage")
 		f.OverflowHistory()
 		f.Cluster.Log.Archive.Fail(archival.ErrIncomplete)
-		f.ntfy.post(mint("alice", f.call("#spare", "outage"), old))
+		f.ntfy.Publish(topic, mint("alice", f.call("#spare", "outage"), old))
 		f.WaitIdle()
 		f.assertComing("alice #spare")
 		f.assertLogged("cannot accept taps for older calls")
@@ -113,7 +113,7 @@ func TestTapWaitsForNodeToCatchUp(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.Cluster.FallBehind()
 		f.subscribe("carol")
-		f.ntfy.post(mint("carol", f.call("#ops", "outage")))
+		f.ntfy.Publish(topic, mint("carol", f.call("#ops", "outage")))
 		f.WaitIdle()
 		f.Cluster.CatchUp(fakecluster.CatchUpFromSnapshot)
 		f.WaitIdle()
@@ -131,11 +131,11 @@ func TestUserWhoSignsTicketsInLoopCannotFillLog(t *testing.T) {
 		}
 		before := f.applied()
 		for _, call := range slices.Repeat(calls, 3) {
-			f.ntfy.post(mint("alice", call))
+			f.ntfy.Publish(topic, mint("alice", call))
 			f.Wait(25 * time.Millisecond)
 		}
 		f.AssertEqual("entries", f.applied()-before, id.Index(60))
-		f.ntfy.post(mint("carol", calls[0]))
+		f.ntfy.Publish(topic, mint("carol", calls[0]))
 		f.WaitIdle()
 		f.assertComing("alice #ops", "carol #ops")
 	})
@@ -166,12 +166,12 @@ func TestTapIsProposedUntilItHasAnswer(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		cluster.reads.Store(30)
 		cluster.proposals.Store(30)
-		f.ntfy.post(mint("alice", f.call("#ops", "outage")))
+		f.ntfy.Publish(topic, mint("alice", f.call("#ops", "outage")))
 		f.Wait(59 * time.Second)
 		f.assertComing()
 		f.Wait(2 * time.Second)
 		f.assertComing("alice #ops")
-	}, func(_ *standIn, c *sshfront.Config) {
+	}, func(_ *fixture, c *sshfront.Config) {
 		cluster.Cluster = c.Cluster
 		c.Cluster = cluster
 	})
@@ -182,12 +182,12 @@ func TestFloodDelaysNoPushAndLosesNoTap(t *testing.T) {
 		const junk = 3000 // more than the queue holds
 		f.Cluster.PauseCommits()
 		for i := range junk {
-			f.ntfy.post(fmt.Sprintf("%d-1 %032x", i+1, i))
+			f.ntfy.Publish(topic, fmt.Sprintf("%d-1 %032x", i+1, i))
 		}
 		f.WaitIdle()
-		f.ntfy.post(mint("alice", f.call("#ops", "outage")))
+		f.ntfy.Publish(topic, mint("alice", f.call("#ops", "outage")))
 		f.Wait(time.Millisecond)
-		f.AssertEqual("pushes", len(f.ntfy.takePushes()), 1)
+		f.AssertEqual("pushes", len(f.takePushes()), 1)
 		f.Cluster.ResumeCommits()
 		f.Wait(5 * time.Second)
 		f.assertComing("alice #ops")
