@@ -4,103 +4,98 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"golang.org/x/crypto/ssh"
 )
 
-const alertBotNick = "pager"
-
-// alertStorm is a series of calls by a bot, with one call by a person.
-type alertStorm struct {
-	members       int
-	before, after int // numbers of the bot's calls before and after the person begins to call
-}
+const (
+	alertBotNick     = "pager"
+	alertText        = "firing: alert"
+	alertsBeforeCall = 100 // fills each phone's mailbox
+)
 
 func measureAlertStorms(b *bench) error {
-	members, alerts := b.users/2, b.users
-	calm, err := alertStorm{members: members}.measure(b)
+	var calm, stormy time.Duration
+	var alertsPerSecond float64
+	err := withAlertTeam(b, func(g *processGroup, ntfy *slowNtfy) (err error) {
+		calm, err = timeCallOfPerson(g, ntfy, b.users)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	for _, row := range []struct {
-		when   string
-		before int
-	}{{"first", 1}, {"last", alerts}} {
-		took, err := alertStorm{members, row.before, alerts - row.before}.measure(b)
-		if err != nil {
+	err = withAlertTeam(b, func(g *processGroup, ntfy *slowNtfy) (err error) {
+		alertsPerSecond, err = duringStorm(g, ntfy, func() (err error) {
+			stormy, err = timeCallOfPerson(g, ntfy, b.users)
 			return err
-		}
-		what := fmt.Sprintf("%d members: a person's call after the %s of %d alerts", members, row.when, alerts)
-		b.add(what, "ms", millis(took)).withBaseline("no storm", millis(calm))
+		})
+		return err
+	})
+	if err != nil {
+		return err
 	}
+	b.add(fmt.Sprintf("%d phones: a person's call during a storm", b.users), "ms", millis(stormy)).withBaseline("no storm", millis(calm))
+	b.add(fmt.Sprintf("%d phones: alerts during that call", b.users), "/s", alertsPerSecond)
 	return nil
 }
 
-// measure starts a cluster, and returns the time until the person's call is pushed to every member.
-func (s alertStorm) measure(b *bench) (took time.Duration, err error) {
+// withAlertTeam runs a measurement on a new cluster, whose team has a bot and -users members with push.
+func withAlertTeam(b *bench, measure func(*processGroup, *slowNtfy) error) error {
 	const pushesPerMember = 10 // more than a phone gets in a storm of 15 minutes
-	ntfy := startSlowNtfy(pushesPerMember * s.members)
+	ntfy := startSlowNtfy(pushesPerMember * b.users)
 	defer ntfy.Close()
-	err = b.withGroup(func(g *processGroup) error {
-		if err := startTeamWithPush(g, ntfy.URL, s.members, alertBotNick); err != nil {
+	return b.withGroup(func(g *processGroup) error {
+		if err := startTeamWithPush(g, ntfy.URL, b.users, alertBotNick); err != nil {
 			return err
 		}
 		if _, err := g.runAdmin("bot add " + alertBotNick); err != nil {
 			return err
 		}
-		took, err = s.run(g, ntfy)
-		return err
+		return measure(g, ntfy)
 	})
-	return took, err
 }
 
-func (s alertStorm) run(g *processGroup, ntfy *slowNtfy) (time.Duration, error) {
-	if err := sendAlerts(g.clientAddr(1), s.before); err != nil {
-		return 0, err
-	}
+// timeCallOfPerson returns the time until a person's call is pushed to every member.
+func timeCallOfPerson(g *processGroup, ntfy *slowNtfy, members int) (time.Duration, error) {
 	person, err := dial(g.clientAddr(2), callerNick, nil)
 	if err != nil {
 		return 0, err
 	}
 	defer person.Close()
-	stormEnded := make(chan error)
-	go func() { stormEnded <- sendAlerts(g.clientAddr(1), s.after) }()
-
 	began := time.Now()
-	err = callLobby(person, callText)
-	if err == nil {
-		_, err = ntfy.await(s.members, callText)
+	if _, err := runCommand(person, "send --call lobby "+callText, "", defaultTimeout); err != nil {
+		return 0, err
 	}
-	took := time.Since(began)
-	return took, errors.Join(err, <-stormEnded)
+	_, err = ntfy.await(members, callText)
+	return time.Since(began), err
 }
 
-func sendAlerts(addr string, count int) error {
-	const perConnection = 100 // a node limits the rate of each connection's requests
-	for first := 0; first < count; first += perConnection {
-		if err := sendAlertsInOneConnection(addr, first, min(first+perConnection, count)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func sendAlertsInOneConnection(addr string, first, end int) error {
-	bot, err := dial(addr, alertBotNick, nil)
+// duringStorm runs a measurement while the bot calls the lobby as fast as the leader accepts it. It returns the rate of
+// those calls.
+func duringStorm(g *processGroup, ntfy *slowNtfy, measure func() error) (perSecond float64, err error) {
+	bot, err := newPostingBot(g.clientAddr(0), alertBotNick)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer bot.Close()
-	for i := first; i < end; i++ {
-		if err := callLobby(bot, fmt.Sprint("firing: alert ", i)); err != nil {
-			return err
+	alerts := 0
+	alert := func() error {
+		alerts++
+		return bot.request(fmt.Sprintf(`{"do":"say","room":"#lobby","call":true,"text":"%s %d"}`, alertText, alerts), "done")
+	}
+	for range alertsBeforeCall {
+		if err := alert(); err != nil {
+			return 0, err
 		}
 	}
-	return nil
-}
+	if _, err := ntfy.await(1, alertText); err != nil {
+		return 0, err
+	}
 
-// callLobby fails unless the message has become a call.
-func callLobby(client *ssh.Client, text string) error {
-	_, err := runCommand(client, "send --call lobby "+text, "", defaultTimeout)
-	return err
+	began := time.Now()
+	measured := make(chan error, 1)
+	go func() { measured <- measure() }()
+	for len(measured) == 0 && err == nil {
+		err = alert()
+	}
+	err = errors.Join(err, <-measured)
+	return float64(alerts-alertsBeforeCall) / time.Since(began).Seconds(), err
 }

@@ -56,10 +56,10 @@
 // and its baseline is the same requests from a bare HTTP client, 16 at a time. The room has 25 messages a second.
 // The caller then rings one offline member with /call, on a quiet server.
 //
-// The scenario "alerts" has a team of half of -users, who are offline and have push, and the same stand-in. A bot calls
-// the lobby -users times with "send --call", as fast as one connection can. A person calls the lobby after the bot's first
-// or last call, and the time runs until that call is pushed to every member. The baseline has no bot's calls. Each of the
-// three measurements has a new cluster, because a phone gets only one call of a person a minute.
+// The scenario "alerts" has a team of -users, who are offline and have push, and the same stand-in. A person calls the
+// lobby, and the time runs until that call is pushed to every member. A bot on the leader has called the lobby 100 times
+// before, and continues as fast as its calls are accepted. The baseline has no bot's calls. Both measurements have a new
+// cluster, because a phone gets only one call of a person a minute.
 //
 // # Roll call
 //
