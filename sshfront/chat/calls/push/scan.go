@@ -100,15 +100,20 @@ func (s *scanner) distribute(place string, messages []history.Message) bool {
 	clock := s.wall()
 	age := func(m *history.Message) time.Duration { return max(0, clock.Sub(fsmtime.ToTime(m.Wall))) }
 	var recent []*history.Message
-	var lanes []lane
 	for i := range messages {
 		if m := &messages[i]; m.Call == s.forCalls && age(m) <= MaxAge {
 			recent = append(recent, m)
-			lanes = append(lanes, s.laneOf(m))
 		}
 	}
 	if len(recent) == 0 {
 		return false
+	}
+	if s.forCalls {
+		recent = newestOfEachAuthor(recent)
+	}
+	var lanes []lane
+	for _, m := range recent {
+		lanes = append(lanes, s.laneOf(m))
 	}
 	for _, who := range s.subscribers(place) {
 		var rule mention.Rule
@@ -125,6 +130,21 @@ func (s *scanner) distribute(place string, messages []history.Message) bool {
 		runtime.Gosched() // Sessions must not wait for the scan of a large room.
 	}
 	return true
+}
+
+// newestOfEachAuthor returns as many calls of each author as a mailbox can hold, in their order. An author's calls in a
+// place address the same users, so no phone misses its push. Without this limit, each rest of the loop would make the
+// next scan of a fast storm longer.
+func newestOfEachAuthor(calls []*history.Message) (newest []*history.Message) {
+	counts := map[id.Identity]int{}
+	for _, m := range slices.Backward(calls) {
+		counts[m.From]++
+		if counts[m.From] <= maxEntries {
+			newest = append(newest, m)
+		}
+	}
+	slices.Reverse(newest)
+	return newest
 }
 
 func (s *scanner) laneOf(m *history.Message) lane {
