@@ -2,10 +2,12 @@ package push_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -52,6 +54,25 @@ func TestWhenCallIsRetried(t *testing.T) {
 	}
 }
 
+// unreachable counts the pushes, and fails to connect for each request.
+type unreachable struct{ pushes atomic.Int64 }
+
+func (u *unreachable) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method == http.MethodPost {
+		u.pushes.Add(1)
+	}
+	return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+}
+
+func TestCallIsRetriedEarlyAfterEachFailedDial(t *testing.T) {
+	var ntfy unreachable
+	withFixture(t, func(f *fixture) {
+		f.call("bob", "#ops", "outage")
+		f.Wait(36 * time.Second)
+		f.AssertEqual("attempts after 0, 5, 15 and 35 s", ntfy.pushes.Load(), int64(4))
+	}, func(c *sshfront.Config) { c.Push.Transport = &ntfy })
+}
+
 func TestMentionIsNotRetriedEarly(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.answerWith(inTurn(fakentfy.WebPage(504), fakentfy.WebPage(502)))
@@ -84,6 +105,32 @@ func TestCallThatAlwaysFailsDoesNotStarveMentions(t *testing.T) {
 		f.Wait(32 * time.Second)
 		f.AssertEqual("sent", f.server.Srv.Counts().PushesSent, int64(1))
 	})
+}
+
+func TestWhenStormStartsAgain(t *testing.T) {
+	for quiet, want := range map[time.Duration]string{15*time.Minute - time.Second: "[4m0s]", 15 * time.Minute: "[1m0s 2m0s]"} {
+		t.Run(quiet.String(), func(t *testing.T) {
+			withAlerts(t, func(f *fixture) {
+				f.storm(2 * time.Minute)
+				f.requestsWithin(quiet - 30*time.Second) // the last call was 30 s ago
+				f.AssertEqual("intervals", intervals(f.storm(5*time.Minute)), want)
+			})
+		})
+	}
+}
+
+func TestHowLongRequestsArePacedAfter429(t *testing.T) {
+	for later, want := range map[time.Duration]string{4 * time.Minute: "[5s 5s]", 5 * time.Minute: "[0s 0s]"} {
+		t.Run(later.String(), func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.answerWith(inTurn(fakentfy.Deny(429)))
+				f.call("bob", "#ops", "outage")
+				f.requestsWithin(later)
+				f.callUsers(3)
+				f.AssertEqual("intervals", intervals(f.requestsWithin(time.Minute)), want)
+			})
+		})
+	}
 }
 
 // Each row lists the node's changes of state after a call. The fault ends at the given time.
