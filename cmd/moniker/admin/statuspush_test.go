@@ -17,7 +17,7 @@ func pushReport(state pushstate.State, cause string) cluster.PushReport {
 func TestStatusSaysWhetherPhonesRing(t *testing.T) {
 	const (
 		standIn = " stands in for the leader, and sends the pushes.\n"
-		silent  = "No phone rings, because the leader cannot push and no voter can stand in.\n"
+		silent  = "Phones may stay silent, because the leader cannot push and no voter can stand in.\n"
 		late    = "Phones may ring late or not at all.\n"
 	)
 	working, off, unknown := pushReport(pushstate.Working, ""), pushReport(pushstate.Off, ""), cluster.PushReport{}
@@ -89,7 +89,7 @@ func TestOnlyServingVoterIsNamedAsStandIn(t *testing.T) {
 	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "no answer")
 	f.status.Nodes[1].Push, f.status.Nodes[1].NotServing = pushReport(pushstate.Working, ""), "read-only"
 	f.status.Nodes[2].Push, f.status.Nodes[2].Voter = pushReport(pushstate.Working, ""), false
-	expectOutputContains(t, f.run(0, "status"), cli.Done, "Pushes fail on n1: no answer.\nNo phone rings")
+	expectOutputContains(t, f.run(0, "status"), cli.Done, "Pushes fail on n1: no answer.\nPhones may stay silent")
 }
 
 func TestFailingPushesHideNoOtherProblem(t *testing.T) {
