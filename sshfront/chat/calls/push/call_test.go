@@ -167,7 +167,7 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
 		f.ApplyAsUser("bob", fsm.Invite{Room: "#ops", Who: testkey.ID("newcomer")})
 		f.ApplyAdmin(fsm.Retain{Room: "#ops", Retention: room.RetainNothing})
-		f.AssertEqual("without history", call(), "Called 5 members. Nothing alerts these, so phone them: dave, newcomer.\n"+
+		f.AssertEqual("without history", call(), "Called 5 members, out of 6 who should answer. Nothing alerts these, so phone them: dave, newcomer.\n"+
 			"This call does not ring alice, ignoring, quiet. To ring one of them: /call NAME TEXT\n"+
 			"#ops keeps no messages, so it has no roll call.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)

@@ -16,9 +16,21 @@ const (
 	maxComingAnswers = 100
 )
 
-// placesWhereComing returns those places of the messages in which the reader has said "is coming" within comingPeriod.
-// It may read the archive, because a storm evicts the answer from memory.
-func placesWhereComing(reader chathistory.Reader, messages []chathistory.Ref, now time.Time) map[string]bool {
+// findAllClears returns those mentions that may be an all-clear: the reader has said "is coming" in their place within
+// comingPeriod, and has not been called since the mention. A late or repeated push would otherwise end an incident that
+// has begun again. It may read the archive, because a storm evicts the answer from memory.
+func findAllClears(reader chathistory.Reader, mentions []chathistory.Ref, now time.Time) []chathistory.Ref {
+	since := fsmtime.FromTime(now.Add(-comingPeriod))
+	coming := placesWhereComing(reader, mentions, since)
+	if len(coming) == 0 {
+		return nil
+	}
+	lastCall := findLastCall(reader, since)
+	return slices.DeleteFunc(slices.Clone(mentions), func(m chathistory.Ref) bool { return !coming[m.Place] || lastCall.After(m.ID) })
+}
+
+// placesWhereComing returns those places of the messages in which the reader has said "is coming" since a time.
+func placesWhereComing(reader chathistory.Reader, messages []chathistory.Ref, since id.Wall) map[string]bool {
 	var places []string
 	for _, m := range messages {
 		if !slices.Contains(places, m.Place) {
@@ -27,7 +39,7 @@ func placesWhereComing(reader chathistory.Reader, messages []chathistory.Ref, no
 	}
 	answers, _ := reader.Open(chathistory.Query{
 		Places:  chathistory.FullHistorySpans(places...),
-		Since:   fsmtime.FromTime(now.Add(-comingPeriod)),
+		Since:   since,
 		Authors: []id.Identity{reader.Who},
 		Match:   func(row *archival.Row) bool { return row.From == reader.Who && fsm.IsComing(&row.Message) },
 	}).Next(chathistory.Budget{Rows: maxComingAnswers})
@@ -36,4 +48,18 @@ func placesWhereComing(reader chathistory.Reader, messages []chathistory.Ref, no
 		coming[row.Place] = true
 	}
 	return coming
+}
+
+// findLastCall returns the newest call of another user in any of the reader's places, or zero if there is none since a
+// time.
+func findLastCall(reader chathistory.Reader, since id.Wall) id.Event {
+	calls, _ := reader.Open(chathistory.Query{
+		Everywhere: true,
+		Since:      since,
+		Match:      func(row *archival.Row) bool { return row.Call && row.From != reader.Who && !row.Deleted() },
+	}).Next(chathistory.Budget{Rows: 1})
+	if len(calls) == 0 {
+		return id.Event{}
+	}
+	return calls[0].ID
 }

@@ -74,6 +74,17 @@ func TestAllClearHasTextOnlyForUserWhoIsComing(t *testing.T) {
 	}
 }
 
+func TestAllClearHasNoTextAfterNewerCall(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.subscribe("alice", "on")
+		f.sayComing("alice", "#ops")
+		f.Post("bob", "ops", "alice: all clear")
+		f.call("bob", "#spare", "checkout is down")
+		f.expectWithin(atOnce, "#spare bob: checkout is down")
+		f.expectWithin(time.Minute, "bob has mentioned you in #ops.")
+	}, withPushText)
+}
+
 func TestComingShowsNoTextOfOtherPlaces(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.subscribe("alice", "on")
