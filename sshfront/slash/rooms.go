@@ -180,7 +180,13 @@ func leaveRoom(c Call, name, parting string) Outcome {
 	if out.Refused {
 		return out
 	}
-	out.Note = func() string { return strings.TrimSpace(change.Note() + " " + unsentPartMessageNotice(c, parting)) }
+	out.Note = func() string {
+		note := ""
+		if change.Note != nil {
+			note = change.Note()
+		}
+		return strings.TrimSpace(note + " " + unsentPartMessageNotice(c, parting))
+	}
 	if name == c.Place {
 		out.Go = fallbackRoom(others)
 	}

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/calls/pushstate"
+	"moniker/test/support/fake"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -33,7 +34,10 @@ func (n *night) assertModeratorsOfPager(names ...string) {
 		want = append(want, testkey.ID(name))
 	}
 	slices.Sort(want)
-	n.AssertEqual("moderators", fsm.Query(n.Cluster.N1.View, func(st *fsm.State) []id.Identity { return st.RoomOperators("#pager") }), want)
+	got := fsm.Query(n.Cluster.N1.View, func(st *fsm.State) []id.Identity { return st.RoomOperators("#pager") })
+	if !slices.Equal(got, want) {
+		n.Errorf("the moderators are %v, want %v: %v", got, names, want)
+	}
 }
 
 func interfacesThatPart() []fronttest.Interface {
@@ -52,19 +56,33 @@ func TestModeratorLeavesRoomToPersonOnEveryInterface(t *testing.T) {
 	}
 }
 
-func TestModeratorLeavesHerOnlyRoomToPersonThroughJSON(t *testing.T) {
-	withPager(t, "bot", []string{"carol", "erin"}, func(n *night) {
-		alice := n.PrepareClient(fronttest.InterfaceByName("bot"), "pager")
-		for _, room := range []string{"lobby", "ops", "spare", "pager"} {
-			alice.Do(fronttest.CanPart, room)
+func TestModeratorHandsOverHerOnlyRoomOnlyIfSheMayLeaveIt(t *testing.T) {
+	withPager(t, "only room", []string{"carol", "erin"}, func(n *night) {
+		bot := n.PrepareClient(fronttest.InterfaceByName("bot"), "pager")
+		for _, room := range []string{"lobby", "ops", "spare"} {
+			bot.Do(fronttest.CanPart, room)
 		}
+		n.RunCommand("part pager").AssertExited(1, "your only room")
+		n.assertModeratorsOfPager("alice")
+		bot.Do(fronttest.CanPart, "pager")
 		n.assertModeratorsOfPager("erin")
+	})
+}
+
+func TestPersonIsAppointedBesideBotThatModerates(t *testing.T) {
+	withPager(t, "person first", []string{"erin", "carol"}, func(n *night) {
+		n.ApplyAsUser("alice", fsm.RoomOperator{Room: "#pager", Who: testkey.ID("carol"), On: true})
+		n.RunCommand("part pager").AssertExited(0, "^$")
+		n.assertModeratorsOfPager("carol", "erin")
 	})
 }
 
 func TestHandoverNeverKeepsModeratorFromLeaving(t *testing.T) {
 	mute := func(name string) func(*night) {
 		return func(n *night) { n.ApplyAdmin(fsm.Ban{What: ban.Mute, Subject: string(testkey.ID(name))}) }
+	}
+	makeDefault := func(n *night) {
+		n.ApplyAdmin(fsm.SetDefaultRoom{Room: "#pager", Skeletons: fake.Name("pager").Skeletons, On: true})
 	}
 	appoint := func(name string) func(*night) {
 		return func(n *night) {
@@ -74,19 +92,20 @@ func TestHandoverNeverKeepsModeratorFromLeaving(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		prepare func(*night)
-		heir    string
+		heirs   string
 	}{
 		{"the first person is muted", mute("erin"), "dave"},
 		{"the first person is locked out", func(n *night) { n.ApplyAdmin(fsm.Disallow{Identity: testkey.ID("erin")}) }, "dave"},
 		{"another person moderates", appoint("dave"), "dave"},
-		{"she has appointed the bot", appoint("carol"), "carol"},
+		{"the bot moderates too", appoint("carol"), "carol erin"},
+		{"it is a default room", makeDefault, ""},
 		{"she is muted", mute("alice"), "carol"},
 		{"one moderator is the limit", func(n *night) { n.Cluster.Set(setting.LimitRoomOps, 1) }, "carol"},
 	} {
 		withPager(t, c.name, []string{"carol", "erin", "dave"}, func(n *night) {
 			c.prepare(n)
 			n.RunCommand("part pager").AssertExited(0, "^$")
-			n.assertModeratorsOfPager(c.heir)
+			n.assertModeratorsOfPager(strings.Fields(c.heirs)...)
 		})
 	}
 }
