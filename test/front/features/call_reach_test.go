@@ -266,3 +266,13 @@ func TestSendCallFailsOnlyIfItMayAlertNobody(t *testing.T) {
 		})
 	}
 }
+
+func TestSendCallSucceedsIfItRingsItsOwnUser(t *testing.T) {
+	withNight(t, "alone", pushstate.Working, func(n *night) {
+		n.JoinRoom("alice", "solo")
+		n.RunCommand("send --call solo alice: the backup has failed").AssertExited(1, alertedNobody)
+		n.ApplyAsUser("alice", fsm.SetPush{Value: "on", Topic: "topic-of-alice"})
+		n.RunCommand("send --call solo alice: the backup has failed").AssertExited(0, "")
+		n.RunCommand("send --call solo the backup has failed").AssertExited(1, alertedNobody)
+	})
+}

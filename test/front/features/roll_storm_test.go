@@ -51,6 +51,15 @@ func TestPersonsRollCountsAnswersToEarlierAlerts(t *testing.T) {
 	})
 }
 
+func TestDMAfterEarlierAlertCountsInRollOfItsRecipient(t *testing.T) {
+	withAlerts(t, func(n *night) {
+		n.alert("db2 is down")
+		n.ApplyAsUser("dave", fsm.Post{To: "alice", Text: "on my way"})
+		n.alert("the replica lags")
+		n.enter("terminal", "/rollcall").AssertShown(`1 of 4 .* Missing: alice, bob, erin\.`)
+	})
+}
+
 func TestWindowOfRollDoesNotGrowWithStorm(t *testing.T) {
 	withAlerts(t, func(n *night) {
 		n.alert("the disk is filling up")
