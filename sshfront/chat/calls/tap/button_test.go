@@ -126,7 +126,7 @@ func TestPushTextShowsOnlyCallsInOpenRooms(t *testing.T) {
 
 		carol := f.server.LogIn("carol")
 		carol.Type("/set push on\r")
-		carol.WaitForText("and the text of a call or an all-clear in an open")
+		carol.WaitForText("In an open room it shows the text of calls")
 	}, func(_ *fixture, c *sshfront.Config) { c.Push.CallText = true })
 }
 
