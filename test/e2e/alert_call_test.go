@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,11 +14,11 @@ import (
 	"moniker/test/support/rig"
 )
 
-// closeToAliceAndWebhook admits only alice and the webhook, because only on a closed server may every member call.
-func closeToAliceAndWebhook(t *testing.T, d *demoCluster) {
+// admitTeam admits only the named users, with their keys for OpenSSH. Only on such a server may every member call.
+func (d *demoCluster) admitTeam(t *testing.T, names ...string) {
 	t.Helper()
 	var team []byte
-	for _, name := range []string{"alice", "alerts"} {
+	for _, name := range names {
 		key, err := os.ReadFile(d.keyPath(t, name) + ".pub")
 		if err != nil {
 			t.Fatal(err)
@@ -28,60 +29,90 @@ func closeToAliceAndWebhook(t *testing.T, d *demoCluster) {
 	if err := os.WriteFile(file, team, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d.mustAdmin(t, "team", "sync", "--yes", file)
+	d.mustAdmin(t, "n1", "team", "sync", "--yes", file)
 }
 
-// awaitPriority returns the priority of the first push that contains the text. It waits long enough for
-// Alertmanager's group_wait and for the phone's first interval.
-func (s subscription) awaitPriority(t *testing.T, text string) int {
+// alertJSON returns an alert for Alertmanager's API, which ends after the given time. It has begun long ago, so
+// Alertmanager posts a new group without its group_wait.
+func alertJSON(name, host, summary string, lifetime time.Duration) string {
+	annotations := "{}"
+	if summary != "" {
+		annotations = fmt.Sprintf(`{"summary":%q}`, summary)
+	}
+	return fmt.Sprintf(`{"labels":{"alertname":%q,"host":%q},"annotations":%s,"startsAt":"2020-01-01T00:00:00Z","endsAt":%q}`,
+		name, host, annotations, time.Now().Add(lifetime).Format(time.RFC3339Nano))
+}
+
+// sendAlerts posts results of alertJSON to Alertmanager, which may still be starting.
+func sendAlerts(t *testing.T, url string, alerts ...string) {
 	t.Helper()
-	hasText := func(p phonePush) bool { return strings.Contains(p.Message, text) }
-	rig.Eventually(t, time.Minute+waitTimeout, "a push has "+text, func() bool { return slices.ContainsFunc(readPushes(s.stream), hasText) })
-	pushes := readPushes(s.stream)
-	return pushes[slices.IndexFunc(pushes, hasText)].Priority
+	body := "[" + strings.Join(alerts, ",") + "]"
+	rig.Eventually(t, waitTimeout, "Alertmanager takes the alerts", func() bool { return postJSON(url, body) == http.StatusOK })
 }
 
-// Alertmanager and ntfy have the configurations of the manual, with its times.
-func TestEachFiringAlertRingsThroughNtfy(t *testing.T) {
-	requireNtfy(t, "prometheus-alertmanager", "curl")
-	c := startPushCluster(t)
-	phone := c.subscribe(t, "alice", "-")
-	closeToAliceAndWebhook(t, c.demoCluster)
-	alerts := startAlertmanager(t, c.demoCluster, startWebhook(t, c.demoCluster).url)
-	for _, alert := range []struct{ name, summary string }{{"DiskFull", "the disk is 80% full"}, {"DatabaseDown", "the database is down"}} {
-		fireAlert(t, alerts, alert.name, alert.summary)
-		if priority := phone.awaitPriority(t, "@all firing: "+alert.summary); priority != callPriority {
-			t.Fatalf("%s has the priority %d:\n%s", alert.name, priority, phone.stream)
+// roomMessage is a line of `history --json`.
+type roomMessage struct {
+	Nick, Text string
+	Call       bool
+}
+
+// parseHistory returns the messages in the output of `history --json`.
+func parseHistory(history string) (all []roomMessage) {
+	for line := range strings.Lines(history) {
+		var m roomMessage
+		if json.Unmarshal([]byte(line), &m) == nil && m.Text != "" {
+			all = append(all, m)
 		}
 	}
+	return all
 }
 
-func TestAlertmanagerOfManualCallsUntilWholeGroupIsResolved(t *testing.T) {
+func TestAlertmanagerOfManualBeginsWithFiringAlertsAndCallsForThem(t *testing.T) {
 	rig.RequireTools(t, "prometheus-alertmanager")
 	d := startDemo(t)
-	closeToAliceAndWebhook(t, d)
+	d.admitTeam(t, "alice", "alerts")
 	d.runSSH(t, "alice", "alice", "n2", "", "join", "ops").Want(t, exitOK)
-	url := startAlertmanager(t, d, startWebhook(t, d).url, "group_wait: 100ms", "group_interval: 1s")
-	for _, step := range []struct {
-		host, status string
-		lifetime     time.Duration
-		calls        bool
-	}{
-		{"db1", "firing", time.Hour, true},
-		{"db2", "firing", time.Hour, true},
-		{"db1", "resolved", 0, true},
-		{"db2", "resolved", 0, false},
-	} {
-		body := fmt.Sprintf(`[{"labels":{"alertname":"HostDown","host":%q},"annotations":{"summary":%[1]q},
-			"startsAt":"2020-01-01T00:00:00Z","endsAt":%q}]`, step.host, time.Now().Add(step.lifetime).Format(time.RFC3339Nano))
-		rig.Eventually(t, waitTimeout, "Alertmanager takes the alert", func() bool { return postJSON(url, body) == http.StatusOK })
-		var last string
-		rig.Eventually(t, waitTimeout, step.host+" is "+step.status, func() bool {
-			last = d.runSSH(t, "alice", "alice", "n2", "", "tail", "--json", "-n", "1", "ops").Want(t, exitOK).Out
-			return strings.Contains(last, step.status+": "+step.host)
-		})
-		if strings.Contains(last, `"call":true`) != step.calls || strings.Contains(last, "@all") != step.calls {
-			t.Errorf("want a call: %t, got %s", step.calls, last)
+	url := startAlertmanager(t, d, startWebhook(t, d).url, "group_interval: 1s")
+	awaitMessage := func(beginning string) (found roomMessage) {
+		t.Helper()
+		var history string
+		if !rig.WaitUntil(waitTimeout, func() bool {
+			history = d.runSSH(t, "alice", "alice", "n2", "", "history", "--json", "ops").Want(t, exitOK).Out
+			return slices.ContainsFunc(parseHistory(history), func(m roomMessage) bool {
+				found = m
+				return strings.HasPrefix(m.Text, beginning)
+			})
+		}) {
+			t.Fatalf("no message begins with %q:\n%s", beginning, history)
 		}
+		return found
+	}
+
+	for _, step := range []struct {
+		name, host, summary string
+		lifetime            time.Duration
+		want                string
+		calls               bool
+	}{
+		{"Down", "db1", "no ping", time.Hour, "no ping (Down db1)\n@all", true},
+		{"Down", "db2", "no power", time.Hour, "no ping (Down db1)\nno power (Down db2)\n@all", true},
+		{"Down", "db1", "no ping", 0, "no power (Down db2)\nResolved: no ping (Down db1)\n@all", true},
+		{"Down", "db2", "no power", 0, "Resolved: no power (Down db2)", false},
+		{"NoSummary", "db3", "", time.Hour, " (NoSummary db3)\n@all", true},
+	} {
+		sendAlerts(t, url, alertJSON(step.name, step.host, step.summary, step.lifetime))
+		if m := awaitMessage(step.want); m.Call != step.calls || strings.Contains(m.Text, "@all") != step.calls {
+			t.Errorf("want a call: %t, got %+v", step.calls, m)
+		}
+	}
+
+	t.Log("The post of a large group is split, so its first message needs the call from its end.")
+	var group []string
+	for i := range 100 {
+		group = append(group, alertJSON("Full", fmt.Sprintf("web%03d", i), "the disk of the web server is full", time.Hour))
+	}
+	sendAlerts(t, url, group...)
+	if m := awaitMessage("@all the disk of the web server is full"); !m.Call {
+		t.Errorf("want a call, got %+v", m)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"moniker/test/support/rig"
 )
 
-var useDocumentedTimes = flag.Bool("page-times", false, "run the storm of alerts with the times of docs/webhooks.md, which takes six minutes")
+var useDocumentedTimes = flag.Bool("page-times", false, "run the storm of alerts with Alertmanager's default times, which takes six minutes")
 
 // tailOpsRoom joins alice to #ops on n2, and returns the live output of her `tail -f` of the room.
 func tailOpsRoom(t *testing.T, d *demoCluster) *rig.Output {
@@ -60,7 +60,7 @@ func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 	began := time.Now()
 	alerts := make([]string, count)
 	for i := range alerts {
-		alerts[i] = fmt.Sprintf(`{"labels":{"alertname":"Storm%03d"},"annotations":{"summary":"db%d is down"},"startsAt":%q,"endsAt":%q}`,
+		alerts[i] = fmt.Sprintf(`{"labels":{"alertname":"Storm%03d"},"annotations":{"summary":"db%03d is down"},"startsAt":%q,"endsAt":%q}`,
 			i, i, began.Format(time.RFC3339Nano), began.Add(lifetime).Format(time.RFC3339Nano))
 	}
 	if status := postJSON(url, "["+strings.Join(alerts, ",")+"]"); status != http.StatusOK {
@@ -68,33 +68,37 @@ func TestAlertStormIsDeliveredDespiteNodeKill(t *testing.T) {
 	}
 	rig.Eventually(t, interval, "the first alert appears", func() bool { return room.Has("Storm") })
 	d.kill(t, "n1", syscall.SIGKILL)
-	t.Logf("n1 is dead after %s and %d alerts", time.Since(began), strings.Count(room.String(), "[FIRING:1]"))
+	t.Logf("n1 is dead after %s and %d alerts", time.Since(began), strings.Count(room.String(), "is down"))
 
-	for _, state := range []string{"FIRING:1", "RESOLVED"} {
+	const post = `(Resolved: )?(db\d{3}) is down`
+	for _, want := range []int{count, 2 * count} { // All alerts fire, and then all are resolved.
 		shown := 0
 		complete := func() bool {
-			shown, _ = countMatches(state+`\] Storm\d{3}`, room.String())
-			return shown == count
+			shown, _ = countMatches(post, room.String())
+			return shown >= want
 		}
 		if !rig.WaitUntil(interval+waitTimeout, complete) {
-			t.Fatalf("%d of %d alerts appear as %s. The webhook's log:\n%s", shown, count, state, hook.Err.Tail())
+			t.Fatalf("%d of %d posts appear. The webhook's log:\n%s", shown, want, hook.Err.Tail())
 		}
-		t.Logf("all are %s after %s", state, time.Since(began))
+		t.Logf("%d posts have appeared after %s", want, time.Since(began))
 	}
 	// This final post is delivered after all queued retries.
 	postJSON(hook.url, `{"text":"calm"}`)
 	rig.Eventually(t, waitTimeout, "the queue is empty", func() bool { return room.Has("calm") })
 	text := room.String()
-	for i := range count {
-		name := fmt.Sprintf("Storm%03d", i)
-		if strings.LastIndex(text, "[FIRING:1] "+name) > strings.LastIndex(text, "[RESOLVED] "+name) {
-			t.Errorf("%s fires after its end", name)
+	isResolved := map[string]bool{} // by the last post about each host
+	for _, match := range regexp.MustCompile(post).FindAllStringSubmatch(text, -1) {
+		isResolved[match[2]] = match[1] != ""
+	}
+	for host, resolved := range isResolved {
+		if !resolved {
+			t.Errorf("the alert of %s fires after its end", host)
 		}
 	}
 	if !hook.Err.Has("n1: ") {
 		t.Errorf("the webhook has not reported the loss of n1: %s", &hook.Err)
 	}
-	_, duplicates := countMatches(`(FIRING:1|RESOLVED)\] Storm\d{3}`, text)
+	_, duplicates := countMatches(post, text)
 	t.Logf("%d posts are doubled after %s", duplicates, time.Since(began))
 }
 

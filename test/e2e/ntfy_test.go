@@ -178,13 +178,13 @@ func TestPushThroughNtfy(t *testing.T) {
 	alice.await(t, testPushText)
 
 	// The leader dies while alice's push waits. bob's alert fires during the failover.
-	alerts := startAlertmanager(t, c.demoCluster, startWebhook(t, c.demoCluster).url, "group_wait: 100ms")
-	fireAlert(t, alerts, "DiskFull", "db1 is full")
+	alerts := startAlertmanager(t, c.demoCluster, startWebhook(t, c.demoCluster).url)
+	sendAlerts(t, alerts, alertJSON("DiskFull", "db1", "db1 is full", time.Hour))
 	mallory.waitFor("db1 is full", waitTimeout)
 	c.makeLeader(t, "n1") // a busy machine may have had an election
 	getPage(t, c.monitors["n1"]+"/metrics", "\nmoniker_push_sent_total 0\n")
 	c.node("n1").Kill()
-	fireAlert(t, alerts, "HostDown", "db2 is down")
+	sendAlerts(t, alerts, alertJSON("HostDown", "db2", "db2 is down", time.Hour))
 	alice.await(t, "db1 is full")
 	bob.await(t, "db2 is down")
 	if alice.stream.Has("db2 is down") || bob.stream.Has("db1 is full") {
@@ -225,12 +225,6 @@ func TestNtfyOfManualAcceptsSubscriptionsOfWholeOffice(t *testing.T) {
 			t.Fatalf("subscription %d of %d has the status %s", i+1, phones, response.Status)
 		}
 	}
-}
-
-func fireAlert(t *testing.T, url, name, summary string) {
-	t.Helper()
-	body := fmt.Sprintf(`[{"labels":{"alertname":%q},"annotations":{"summary":%q}}]`, name, summary)
-	rig.Eventually(t, waitTimeout, "Alertmanager takes the alert", func() bool { return postJSON(url, body) == http.StatusOK })
 }
 
 // checkTextsStayText sends alice the longest possible push, and bob texts that ntfy could interpret. Both users must

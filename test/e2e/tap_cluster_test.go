@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,8 +34,8 @@ func newTapCluster(t *testing.T) *tapCluster {
 	return c
 }
 
-// startNodes bootstraps the cluster with --peers and the given environment variables, and admits the team.
-func (c *tapCluster) startNodes(variables ...string) {
+// bootstrap starts the nodes with --peers and the given environment variables.
+func (c *tapCluster) bootstrap(variables ...string) {
 	c.t.Helper()
 	var peers []string
 	for _, name := range nodeNames() {
@@ -50,6 +49,12 @@ func (c *tapCluster) startNodes(variables ...string) {
 	for _, name := range nodeNames() {
 		c.node(name).AwaitReady(c.t)
 	}
+}
+
+// startNodes bootstraps the cluster, admits the team, and lets alice create #ops.
+func (c *tapCluster) startNodes(variables ...string) {
+	c.t.Helper()
+	c.bootstrap(variables...)
 	syncDevices(c.t, c.node("n1"), "alice", "bob", "carol", "dave", "erin", "frank")
 	c.awaitConvergence(c.t)
 	pipeLines(c.t, c.node("n1"), "alice", "/join #ops", "#ops")
@@ -59,9 +64,15 @@ func (c *tapCluster) startNodes(variables ...string) {
 func (c *tapCluster) addPhones(users ...string) {
 	c.t.Helper()
 	for _, user := range users {
-		topic := findTopic(c.t, c.ntfy.url, pipeLines(c.t, c.node("n1"), user, "/join #ops\n/set push on", c.ntfy.url))
-		c.phones[user] = &c.launchAndAwaitOutput(c.t, `"open"`, "curl", "-sSN", "--noproxy", "*", c.ntfy.url+"/"+topic+"/json").Out
+		c.subscribePhone(user, pipeLines(c.t, c.node("n1"), user, "/join #ops\n/set push on", c.ntfy.url))
 	}
+}
+
+// subscribePhone subscribes a user's phone to the address in the answer to /set push.
+func (c *tapCluster) subscribePhone(user, answer string) {
+	c.t.Helper()
+	stream := c.ntfy.url + "/" + findTopic(c.t, c.ntfy.url, answer) + "/json"
+	c.phones[user] = &c.launchAndAwaitOutput(c.t, `"open"`, "curl", "-sSN", "--noproxy", "*", stream).Out
 }
 
 // tryAsCaller runs `ssh HOST command` as alice, and returns its standard output.
@@ -118,9 +129,8 @@ func (c *tapCluster) tap(app phoneApp, user string) {
 // readTaps returns the author of each tap in a node's history of #ops, sorted. It returns none if the node cannot answer.
 func (c *tapCluster) readTaps(node string) (users []string) {
 	history, _ := c.tryAsCaller(node, "history --json ops")
-	for line := range strings.Lines(history) {
-		var message struct{ Nick, Text string }
-		if json.Unmarshal([]byte(line), &message) == nil && message.Text == "is coming" {
+	for _, message := range parseHistory(history) {
+		if message.Text == "is coming" {
 			users = append(users, message.Nick)
 		}
 	}

@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,14 +43,14 @@ func startWebhook(t *testing.T, d *demoCluster) runningWebhook {
 }
 
 // startAlertmanager starts Alertmanager with the configuration from docs/webhooks.md, and returns the URL for posting
-// alerts. It substitutes only the webhook URL and the given overrides, such as "group_wait: 1s".
-func startAlertmanager(t *testing.T, d *demoCluster, webhook string, overrides ...string) string {
+// alerts. It substitutes the webhook URL, and adds the given lines to the route, such as "group_wait: 1s".
+func startAlertmanager(t *testing.T, d *demoCluster, webhook string, routeLines ...string) string {
 	t.Helper()
 	_, config, _ := strings.Cut(readRepoFile(t, "docs/webhooks.md"), "```yaml\n")
 	config, _, _ = strings.Cut(config, "```")
 	config = strings.ReplaceAll(config, "http://127.0.0.1:8065/SECRET", webhook)
-	for _, line := range overrides {
-		config = regexp.MustCompile(strings.Fields(line)[0]+".*").ReplaceAllString(config, line)
+	for _, line := range routeLines {
+		config = strings.Replace(config, "route:\n", "route:\n  "+line+"\n", 1)
 	}
 	if !strings.Contains(config, webhook) {
 		t.Fatalf("the manual's configuration has another URL:\n%s", config)
@@ -74,18 +72,14 @@ func TestWebhookDeliversAlertmanagerAlertsAcrossFailover(t *testing.T) {
 	alice.waitForPrompt("#ops alice>")
 
 	hook := startWebhook(t, d)
-	alerts := startAlertmanager(t, d, hook.url, "group_wait: 100ms", "group_interval: 1s")
-	alertUntil := func(end time.Time) {
-		body := fmt.Sprintf(`[{"labels":{"alertname":"DiskFull"},"annotations":{"summary":"*db1* has < 5%% free"},
-			"startsAt":"2020-01-01T00:00:00Z","endsAt":%q}]`, end.Format(time.RFC3339Nano))
-		rig.Eventually(t, waitTimeout, "Alertmanager takes the alert", func() bool { return postJSON(alerts, body) == http.StatusOK })
-	}
+	alerts := startAlertmanager(t, d, hook.url, "group_interval: 1s")
+	const summary = "*db1* has < 5% free"
 
-	alertUntil(time.Now().Add(time.Hour))
-	alice.waitFor("*db1* has < 5% free", waitTimeout)
+	sendAlerts(t, alerts, alertJSON("DiskFull", "db1", summary, time.Hour))
+	alice.waitFor(summary, waitTimeout)
 	d.kill(t, "n1", syscall.SIGKILL)
-	alertUntil(time.Now())
-	alice.waitFor("[RESOLVED] DiskFull", waitTimeout)
+	sendAlerts(t, alerts, alertJSON("DiskFull", "db1", summary, 0))
+	alice.waitFor("Resolved: "+summary, waitTimeout)
 	if !hook.Err.Has("n1: ") {
 		t.Errorf("the webhook has not reported the loss of n1: %s", &hook.Err)
 	}
@@ -95,7 +89,7 @@ func TestWebhookDeliversAlertmanagerAlertsAcrossFailover(t *testing.T) {
 	if status := postJSON(hook.url, `{"text":"again"}`); status != http.StatusForbidden {
 		t.Errorf("a post after a ban has the status %d", status)
 	}
-	if text := alice.screenText(); strings.Count(text, "[FIRING:1] DiskFull") != 1 || strings.Count(text, "[RESOLVED]") != 1 {
+	if text := alice.screenText(); strings.Count(text, summary) != 2 || strings.Count(text, "Resolved: ") != 1 {
 		t.Errorf("the alert and its end are not shown once each:\n%s", text)
 	}
 	if err := hook.Stop(syscall.SIGTERM, stopLimit); err != nil || hook.ExitCode() != exitOK {
