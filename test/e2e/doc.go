@@ -14,7 +14,8 @@
 // against it. Other tests also read their commands and configuration files from the manual. The
 // outage*_test.go files play docs/calls.md: a day on which the phones ring, a day on which they do not, and the drill.
 // Their colleagues find and trust the nodes only through the output of `admin card`. A phone is curl: it
-// subscribes to ntfy, and sends the request of the Android or the iOS app for a button (phone_test.go).
+// subscribes to ntfy, and sends the request of the Android or the iOS app for a button (phone_test.go). week_test.go
+// plays a week in a room of those on call, with Alertmanager.
 //
 // The demo admits any key, and the other rigs call AllowAnyKey. The tests of the manual and of stranger_test.go leave
 // their servers closed. In the latter, unlisted and removed keys connect in a loop while a node starts.
