@@ -80,10 +80,10 @@
 // bot that is built from the release. In rollback_test.go, the release opens the log, the votes and the witnessed
 // indexes of current nodes.
 //
-// The tests in upgrade_calls_test.go run the release's drill, webhook and upgrade script beside current nodes, also while
-// ntfy is down. They check that nodes of both releases push for each other, and that a button outlasts the upgrade. A
-// cluster that 0.8.0 has created stays at level 7, so only `admin upgrade` brings the button and ends the interval
-// between calls.
+// The tests in upgrade_calls_test.go run the release's drill, webhook and upgrade script beside current nodes and after a
+// rollback, also while ntfy is down. They check that nodes of both releases push for each other, and that a button
+// outlasts the upgrade. A cluster that 0.8.0 has created stays at level 7, so only `admin upgrade` brings the button and
+// ends the interval between calls.
 //
 // The tests in upgrade_access_test.go upgrade, roll back and raise a team with the retired and misfiled keys of 0.7.0,
 // a cluster with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every

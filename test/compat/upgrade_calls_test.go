@@ -61,6 +61,13 @@ func (c teamWithPush) restartWithCurrentBinary(n *node) {
 	c.awaitUpgradeGate(currentUpgradeGate(c.t), true, c.nodes...)
 }
 
+// rollBack restarts a node with the previous release, and waits until the command of that release's manual succeeds.
+func (c teamWithPush) rollBack(n *node) {
+	n.shutDown(c.t)
+	n.start(c.t, buildPreviousRelease(c.t))
+	c.awaitUpgradeGate(releasedUpgradeGate(c.t), true, c.nodes...)
+}
+
 // awaitStatus waits until the node's status has the text.
 func (n *node) awaitStatus(t *testing.T, text string) {
 	t.Helper()
@@ -89,6 +96,10 @@ func currentUpgradeGate(t *testing.T) string {
 	return findUpgradeGate(t, string(page))
 }
 
+func releasedUpgradeGate(t *testing.T) string {
+	return findUpgradeGate(t, readReleasedFile(t, previousRelease(), "docs/upgrade.md"))
+}
+
 // awaitUpgradeGate waits until the command succeeds or fails on the machine of each node, as wanted.
 func (c teamWithPush) awaitUpgradeGate(gate string, wantOpen bool, nodes ...*node) {
 	c.t.Helper()
@@ -106,7 +117,7 @@ func (c teamWithPush) awaitUpgradeGate(gate string, wantOpen bool, nodes ...*nod
 
 // checkUpgradeGates checks on every node that the commands of both manuals succeed, but not while the last node is down.
 func (c teamWithPush) checkUpgradeGates() {
-	gates := []string{findUpgradeGate(c.t, readReleasedFile(c.t, previousRelease(), "docs/upgrade.md")), currentUpgradeGate(c.t)}
+	gates := []string{releasedUpgradeGate(c.t), currentUpgradeGate(c.t)}
 	for _, gate := range gates {
 		c.awaitUpgradeGate(gate, true, c.nodes...)
 	}
@@ -159,7 +170,7 @@ func (c teamWithPush) checkWebhookCalls(webhook, text string) {
 	rig.Eventually(c.t, waitTimeout, "the alert calls", func() bool { return c.countCalls("alerts") == before+1 })
 }
 
-// The scripts run while one node is upgraded, and again when all are and `admin upgrade` has run.
+// The scripts run while one node is upgraded, when all are and `admin upgrade` has run, and after a rollback of all.
 func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) {
 	requireReleaseBinaries(t)
 	rig.RequireTools(t, "ssh", "jq")
@@ -169,11 +180,12 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 		ntfy := startPushServer(t, ports.FreeAddr(t))
 		c := startTeamWithPush(t, previousRelease(), ntfy.url)
 		c.upgradeWithReleasedScripts(func() {
+			rig.Eventually(t, waitTimeout, "the alert rings the phone of bob", func() bool {
+				return slices.ContainsFunc(ntfy.received(c.topics["bob"]), func(p pushRequest) bool { return p.Priority == callPriority })
+			})
 			c.holdReleasedDrill().Want(t, 0, "2 of 2 have answered")
+			ntfy.forget()
 		})
-		if !slices.ContainsFunc(ntfy.received(c.topics["bob"]), func(p pushRequest) bool { return p.Priority == callPriority }) {
-			t.Error("the phone of bob has not rung")
-		}
 	})
 	t.Run("ntfy is down", func(t *testing.T) {
 		t.Parallel()
@@ -188,7 +200,8 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 	})
 }
 
-// upgradeWithReleasedScripts upgrades the cluster in two phases. Each runs the webhook, checkDrill and the upgrade script.
+// upgradeWithReleasedScripts upgrades the cluster in two phases, and rolls it back in a third. Each phase runs the
+// webhook, checkDrill and the upgrade script. The webhook is never restarted.
 func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
 	t, first := c.t, c.nodes[0]
 	webhook := startWebhook(t, buildPreviousRelease(t), c.nodes...)
@@ -206,6 +219,10 @@ func (c teamWithPush) upgradeWithReleasedScripts(checkDrill func()) {
 	}
 	first.RetryAdmin(t, "upgrade")
 	checkScripts("all nodes are upgraded")
+	for _, n := range c.nodes {
+		c.rollBack(n)
+	}
+	checkScripts("all nodes are rolled back")
 }
 
 // awaitCallFrom waits until a user's phone rings, and checks that only the given node has pushed.
