@@ -22,8 +22,9 @@ func (c *callRecorder) recordLevel8Calls() {
 	d.sendLines("uma", "/set push on") // The phone of tom gets no second call within a minute.
 	d.mustExec("uma", "join silent")
 	c.callSSH("join", "silent")
+	d.sendLines("alice", "/join #silent", "@all the push of this call fails")
+	c.n1.awaitStatus(c.t, "Pushes fail on n1")
 	c.callSSH("send", "--call silent no phone rings")
-	c.n1.awaitStatus(c.t, "No phone rings")
 	if roll := c.callSSH("rollcall", "--json silent"); !strings.Contains(roll.Out, `"pushes":"failing"`) {
 		c.t.Errorf("the roll must report the failing pushes: %s", roll)
 	}

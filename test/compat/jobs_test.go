@@ -218,9 +218,14 @@ func exportTeamFile(j *job) error {
 	return err
 }
 
-// callColleague calls one user. The command fails unless the message has become a call.
+// callColleague calls one user. The job fails unless the message has become a call. bob has no push, so a current node
+// exits with 1, which is an intended break.
 func callColleague(j *job) error {
-	return j.ssh("pager", fmt.Sprintf("send --call --id page-%d @bob db%[1]d is down", j.successes.Load()), "")
+	err := j.ssh("pager", fmt.Sprintf("send --call --id page-%d @bob db%[1]d is down", j.successes.Load()), "")
+	if err != nil && strings.Contains(err.Error(), alertedNobody) {
+		return nil
+	}
+	return err
 }
 
 // runOn runs the binary that is installed on a node's machine.

@@ -13,7 +13,10 @@ import (
 	"moniker/test/support/rig"
 )
 
-const callPriority = 5 // ntfy's highest
+const (
+	callPriority  = 5                                  // ntfy's highest
+	alertedNobody = "the call may have alerted nobody" // why `send --call` exits with 1 after it has called
+)
 
 // teamWithPush is a cluster of three nodes, whose team has alice, bob, and the bots drill and alerts. All but alerts have
 // push on.
@@ -254,7 +257,8 @@ func TestNodesOfBothReleasesStandInForEachOther(t *testing.T) {
 	}{{n1, n3, "alice", "bob"}, {n3, n1, "bob", "alice"}} {
 		ntfy.cutOff.Store(authorizationOf(step.leader), true)
 		makeLeader(t, step.leader)
-		clusterDriver{t, n2}.mustExec(step.caller, "send --call @"+step.called+" the leader cannot push")
+		// `send --call` would exit with 1 if it saw the failure before the stand-in.
+		clusterDriver{t, n2}.sendLines(step.caller, "/call "+step.called+" the leader cannot push")
 		step.leader.awaitStatus(t, step.standIn.Name+" stands in for the leader")
 		c.awaitCallFrom(ntfy, step.standIn, step.called)
 		ntfy.cutOff.Delete(authorizationOf(step.leader))
@@ -327,7 +331,8 @@ func TestCallsInARowAllCallOnlyAfterAdminUpgrade(t *testing.T) {
 	c := startTeamWithPush(t, releaseNamed("0.8.0"), startPushServer(t, ports.FreeAddr(t)).url)
 	checkTwoCalls := func(room string, wantSecondExit int) {
 		t.Helper()
-		for _, caller := range []string{"alice", "alerts"} { // People and bots have separate intervals.
+		clusterDriver{t, c.nodes[0]}.mustExec("bob", "join "+room) // A call exits with 0 only if it rings a phone.
+		for _, caller := range []string{"alice", "alerts"} {       // People and bots have separate intervals.
 			clusterDriver{t, c.nodes[0]}.mustExec(caller, "join "+room)
 			sshExec(t, c.nodes[0].SSH, caller, "send --call "+room+" the disk is almost full").Want(t, 0)
 			sshExec(t, c.nodes[1].SSH, caller, "send --call "+room+" the database is down").Want(t, wantSecondExit)

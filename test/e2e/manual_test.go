@@ -75,7 +75,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 		hosts["chat2"].run("ssh -p 2222 bob@chat1 join ops", "").Want(t, exitOK)
 		for _, line := range shellLines(readSection(t, "docs/scripts.md", "Calls")) {
 			if strings.Contains(line, " send --call ") {
-				assertMatches(t, hosts["laptop"].run(line, "").Want(t, exitOK).Err, `phone them`)
+				assertMatches(t, hosts["laptop"].run(line, "").Want(t, exitRefused).Err, `phone them`) // bob has no push.
 			}
 		}
 	})

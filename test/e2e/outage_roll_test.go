@@ -30,7 +30,7 @@ func TestRollCallOnDayOfOutageWithNtfy(t *testing.T) {
 	ines := d.startReconnectLoop("ines", bobsNode, otherNode)
 	alice := d.openTerminal("ssh", "alice", onCard(otherNode))
 	alice.sendLine("@all the database is down, go to #inc-db")
-	alice.waitFor("No phone rings, because pushes to the ntfy server fail. Phone them:", waitTimeout) // in the answer, or in the roll
+	alice.waitFor("Pushes to the ntfy server fail, so phones may stay silent. Phone them:", waitTimeout) // in the answer, or in the roll
 	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
 	for _, unattended := range []*terminal{bob, hugo, ines} {
 		unattended.waitFor("@all the database is down", waitTimeout)
