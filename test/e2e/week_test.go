@@ -15,7 +15,6 @@ import (
 const (
 	firstAlert  = "the database is down"
 	nextAlert   = "the certificate has expired"
-	allClear    = "dave and erin, all clear, go back to bed"
 	stormAlerts = 8
 )
 
@@ -44,15 +43,16 @@ func TestWeekOnCallWithNtfy(t *testing.T) {
 
 	t.Log("The roll keeps the taps through a storm, and lists only the shift.")
 	w.playStorm(carol)
-	roll := carol.runStep(commandStep{"/rollcall", `(?s)\d of \d have answered.*Missing: [^.]*\.`})
+	roll := carol.runStep(commandStep{"/rollcall", `(?s)\d of \d have answered.*all-clear`})
 	assertMatches(t, roll, `(?s)^2 of 3 have answered the calls of alerts in #ops since \d\d:\d\d\..*Coming: carol, dave\..*Missing: erin\.`)
 
 	t.Log("The all-clear shows its text on the phone of dave, who is coming, and not on that of erin.")
+	allClear := mustFindInOutput(t, readSection(t, "docs/calls.md", "Give the all-clear"), `dave, erin: .*`)
 	carol.postAfterLogin(allClear, carol.showsMessage("carol", allClear))
 	if push := w.awaitMention("dave"); !strings.Contains(push.Message, allClear) {
 		t.Errorf("dave got %+v", push)
 	}
-	if push := w.awaitMention("erin"); strings.Contains(push.Message, "all clear") {
+	if push := w.awaitMention("erin"); strings.Contains(push.Message, allClear) {
 		t.Errorf("erin got %+v", push)
 	}
 	if rings := w.countRings("erin"); rings > 1+int(time.Since(began)/time.Minute) {
@@ -64,7 +64,7 @@ func TestWeekOnCallWithNtfy(t *testing.T) {
 	w.ring(nextAlert, "frank")
 
 	t.Log("ken saves the room, and does not go on call by that.")
-	w.checkExport()
+	w.checkExport(allClear)
 	assertMatches(t, w.runAs("frank", "", "rollcall", "ops").Want(t, exitRefused).Out, `^0 of 1 have answered .*\nMissing: frank\.`)
 }
 
@@ -174,10 +174,10 @@ func (w onCallWeek) handOver(carol *terminal) {
 }
 
 // checkExport lets ken read the whole week.
-func (w onCallWeek) checkExport() {
+func (w onCallWeek) checkExport(allClear string) {
 	timeline := w.runAs("ken", "", "history", "ops").Want(w.t, exitOK, firstAlert, "carol is coming", "dave is coming", allClear, nextAlert)
 	if n := strings.Count(timeline.Out, "a replica lags"); n != stormAlerts {
 		w.t.Errorf("the timeline has %d of the storm's %d alerts: %s", n, stormAlerts, timeline)
 	}
-	w.runAs("ken", "", "search", "bed", "in:#ops").Want(w.t, exitOK, allClear)
+	w.runAs("ken", "", "search", "database", "in:#ops").Want(w.t, exitOK, firstAlert)
 }
