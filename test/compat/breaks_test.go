@@ -19,6 +19,10 @@ func intendedBreaks() []intendedBreak {
 	return []intendedBreak{
 		{"calls.txt", "ssh HOST admin message delete caroline -o json", "`admin message delete`"},
 		{"calls.txt", "ssh HOST admin message delete bob --room #lobby -o json", "`admin message delete`"},
+		{"calls.txt", "ssh HOST send --call --json @cora please answer", "`send --call`"},
+		{"calls.txt", "ssh HOST send --call --json pager the disk is full", "`send --call`"},
+		{"calls.txt", "ssh HOST send --call pager a second call", "`send --call`"},
+		{"calls.txt", "ssh HOST send --call silent no phone rings", "`send --call`"},
 	}
 }
 
