@@ -198,7 +198,7 @@ func TestDrillWebhookAndUpgradeScriptOfPreviousReleaseKeepWorking(t *testing.T) 
 			if strings.Count(drill.Out, "the push test failed") != len(c.nodes) || !strings.Contains(drill.Out, "2 of 2 have answered") {
 				t.Errorf("the drill must name each node, and still call: %s", drill)
 			}
-			c.nodes[0].awaitStatus(t, "No phone rings")
+			c.nodes[0].awaitStatus(t, "the leader cannot push and no voter can stand in")
 		})
 	})
 }

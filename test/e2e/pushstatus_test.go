@@ -22,7 +22,7 @@ func TestOperatorsSeeNodeThatCannotPushUnlessPushIsOff(t *testing.T) {
 		rig.Eventually(t, waitTimeout, "the status names the node", func() bool {
 			return strings.Contains(n.Admin(t, "status").Out, "Pushes fail on n1: "+cause)
 		})
-		n.Admin(t, "status", "--check").Want(t, exitOK, "No phone rings")
+		n.Admin(t, "status", "--check").Want(t, exitOK, "Phones may stay silent")
 		n.Admin(t, "status", "--strict").Want(t, exitDegraded, "only pushes fail on n1.")
 		getPage(t, "http://"+metrics+"/metrics", "\nmoniker_push_failing 1\n")
 		getPage(t, "http://"+metrics+"/", `<td class="bad">failing</td>`)
