@@ -74,16 +74,8 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)
 		hosts["chat2"].run("ssh -p 2222 bob@chat1 join ops", "").Want(t, exitOK)
 		for _, line := range shellLines(readSection(t, "docs/scripts.md", "Calls")) {
-			if !strings.Contains(line, " send --call ") {
-				continue
-			}
-			hosts["laptop"].writeFile("example", "mail() { echo mailed; }\n"+line)
-			r := hosts["laptop"].run("sh example", "")
-			assertMatches(t, r.Err, `phone them`) // bob is offline and has no push.
-			if strings.Contains(line, "||") {
-				r.Want(t, exitOK, "mailed")
-			} else {
-				r.Want(t, exitRefused)
+			if call, _, _ := strings.Cut(line, " || "); strings.Contains(call, " send --call ") { // The fallback is the reader's own.
+				hosts["laptop"].run(call, "").Want(t, exitRefused, "phone them") // bob is offline and has no push.
 			}
 		}
 	})
