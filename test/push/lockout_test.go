@@ -28,7 +28,7 @@ func TestPushesStopDuringLockoutAndResumeAtSameAddress(t *testing.T) {
 			t.Helper()
 			before := len(nodes.server.pushes())
 			c.do(c.moderator, fsm.Post{Room: "#ops", Text: "@" + leaver.nick + " @" + colleague.nick})
-			nodes.wait(2*minInterval + settle)
+			nodes.wait(2*minInterval + 5*poll)
 			pushes := nodes.server.pushes()[before:]
 			var got []string
 			for _, request := range pushes {

@@ -2,7 +2,6 @@ package push
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"moniker/fsm/id"
@@ -31,19 +30,7 @@ type user struct {
 	in, silenced   map[string]bool // by room
 	muted          map[string]bool // by room, or "" for everywhere
 	ignores        map[*user]bool
-	readTo         map[string]id.Event  // by place
-	joined         map[string]time.Time // by room
-	reads          []reading
-	touches        timeline[int] // changes with each command by or about the user, except posts
-}
-
-// reading records when a user read a mention, and since when they had been in its room.
-type reading struct{ at, joined time.Time }
-
-// hasRead reports whether the user read a mention between two times. Rooms that they joined in that period do not
-// count, because the state has no trace of the reading once they leave again.
-func (u *user) hasRead(from, to time.Time) bool {
-	return slices.ContainsFunc(u.reads, func(r reading) bool { return r.joined.Before(from) && r.at.After(from) && r.at.Before(to) })
+	readTo         map[string]id.Event // by place
 }
 
 func (u *user) identity() id.Identity { return testkey.ID(u.nick) }
@@ -71,7 +58,10 @@ type right struct {
 }
 
 // entry is a line that may be pushed to a topic. The zero value allows nothing.
-type entry struct{ topic, line string }
+type entry struct {
+	topic, line string
+	allClear    string // may take the place of line, if the user is coming
+}
 
 func (m *mention) isDirect() bool { return m.place[0] != '#' }
 
@@ -145,23 +135,39 @@ func (mo *model) entryOf(m *mention) entry {
 		m.withdrawn, !m.id.After(u.readTo[m.place]), !m.isDirect() && !u.in[m.place]:
 		return entry{}
 	case u.topic == u.exposed && m.isCall:
-		return entry{u.topic, "You are called to the chat."}
+		return entry{topic: u.topic, line: "You are called to the chat."}
 	case u.topic == u.exposed:
-		return entry{u.topic, "A message waits for you."}
-	case u.push == "text" && m.isDirect():
-		return entry{u.topic, "[" + m.from.nick + "] " + m.text}
-	case u.push == "text", mo.showsCalls && m.isCall && !m.isDirect() && m.place != privateRoom:
-		return entry{u.topic, m.place + " " + m.from.nick + ": " + m.text}
-	case m.isDirect() && m.isCall:
-		return entry{u.topic, m.from.nick + " calls you."}
-	case m.isDirect():
-		return entry{u.topic, m.from.nick + " has sent you a direct message."}
-	case m.isCall && m.place == privateRoom:
-		return entry{u.topic, m.from.nick + " calls everybody in a private room."}
-	case m.isCall:
-		return entry{u.topic, m.from.nick + " calls everybody in " + m.place + "."}
-	case m.place == privateRoom:
-		return entry{u.topic, m.from.nick + " has mentioned you in a private room."}
+		return entry{topic: u.topic, line: "A message waits for you."}
 	}
-	return entry{u.topic, m.from.nick + " has mentioned you in " + m.place + "."}
+	mayShowText := mo.showsCalls && !m.isDirect() && m.place != privateRoom
+	switch {
+	case u.push == "text", mayShowText && m.isCall:
+		return entry{topic: u.topic, line: m.lineWithText()}
+	case mayShowText:
+		return entry{topic: u.topic, line: m.lineWithoutText(), allClear: m.lineWithText()}
+	}
+	return entry{topic: u.topic, line: m.lineWithoutText()}
+}
+
+func (m *mention) lineWithText() string {
+	if m.isDirect() {
+		return "[" + m.from.nick + "] " + m.text
+	}
+	return m.place + " " + m.from.nick + ": " + m.text
+}
+
+func (m *mention) lineWithoutText() string {
+	place := m.place
+	if place == privateRoom {
+		place = "a private room"
+	}
+	switch {
+	case m.isDirect() && m.isCall:
+		return m.from.nick + " calls you."
+	case m.isDirect():
+		return m.from.nick + " has sent you a direct message."
+	case m.isCall:
+		return m.from.nick + " calls everybody in " + place + "."
+	}
+	return m.from.nick + " has mentioned you in " + place + "."
 }

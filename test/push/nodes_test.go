@@ -48,8 +48,6 @@ type voter struct {
 	reach     behaviour // what becomes of its pushes
 }
 
-func (v voter) hasURL() bool { return v.reach != noURL && v.reach != pushOff }
-
 // situation is the true state of the cluster.
 type situation struct {
 	leader leader
@@ -63,6 +61,25 @@ func (s situation) of(node string) voter {
 		}
 	}
 	return voter{}
+}
+
+// majority returns the voters that run and are not isolated. They are a majority if there is a leader.
+func (s situation) majority() []voter {
+	return filter(s.voters[:], func(v voter) bool { return v.connected })
+}
+
+// canRing reports whether the leader reaches ntfy, or a voter that does can stand in. A 429 calls for no stand-in.
+func (s situation) canRing() bool {
+	anyVoter := func(b behaviour) bool {
+		return slices.ContainsFunc(s.majority(), func(v voter) bool { return v.reach == b })
+	}
+	return s.of(s.leader.node).reach == accepts || anyVoter(accepts) && !anyVoter(limits)
+}
+
+// isOutage reports whether a majority that is meant to push cannot ring phones.
+func (s situation) isOutage() bool {
+	isMeantToPush := slices.ContainsFunc(s.majority(), func(v voter) bool { return v.reach != pushOff })
+	return s.leader != leader{} && isMeantToPush && !s.canRing()
 }
 
 // replica holds a node's applied index, and whether it serves.

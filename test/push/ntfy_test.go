@@ -35,8 +35,8 @@ var failures = []behaviour{refuses, hangs, fails, losesAnswer, rejectsToken, for
 // isFailure reports whether b keeps a node from pushing. A 429 only limits it.
 func (b behaviour) isFailure() bool { return b != accepts && b != limits }
 
-// isDenial reports whether ntfy answers, and denies access.
-func (b behaviour) isDenial() bool { return b == rejectsToken || b == forbids }
+// isTrouble reports whether b is a failure or a limit.
+func (b behaviour) isTrouble() bool { return b != accepts }
 
 // delivers reports whether ntfy publishes a message.
 func (b behaviour) delivers() bool { return b == accepts || b == losesAnswer }
@@ -59,7 +59,8 @@ type request struct {
 	topic, title string
 	lines        []string // without moreLine and renewalLine
 	isCall       bool     // it has the highest priority
-	botRooms     []string // the rooms of the lines that are calls of bots
+	sequenceID   string   // the push replaces an earlier one with this ID, and makes no sound
+	isByBot      bool     // a line is the call of a room by a bot
 	more         bool
 	buttons      []button
 }
@@ -74,17 +75,14 @@ const moreLine = "More messages wait for you."
 
 var (
 	renewalLine = regexp.MustCompile(`\nPushes show no details, because a key of yours was removed\. For a new address: /set push (on|text)$`)
-	botCallLine = regexp.MustCompile(`^(?:(#\w+) ` + botNick + `: .*|` + botNick + ` calls everybody in (#\w+)\.)$`)
+	botCallLine = regexp.MustCompile(`^(#\w+ ` + botNick + `: |` + botNick + ` calls everybody in #)`)
 )
 
 func (r request) isDelivered() bool { return r.outcome.delivers() }
 
-// counts reports whether r uses up its mailbox's request of that minute. A call does so only if it may have arrived.
-func (r request) counts() bool { return !r.isCall || r.isDelivered() || r.outcome == hangs }
-
 func (r request) mailbox() mailbox {
 	switch {
-	case len(r.botRooms) > 0:
+	case r.isByBot && r.isCall:
 		return botCalls
 	case r.isCall:
 		return personalCalls
@@ -97,6 +95,9 @@ func (r request) String() string {
 		return fmt.Sprintf("%s check %v (%s)", stamp(r.at), r.from, r.outcome)
 	}
 	push := fmt.Sprintf("%s push %v to %s: %q, more: %t, call: %t (%s)", stamp(r.at), r.from, r.topic, r.lines, r.more, r.isCall, r.outcome)
+	if r.sequenceID != "" {
+		push += ", replaces: " + r.sequenceID
+	}
 	for _, b := range r.buttons {
 		push += ", ticket: " + b.Body
 	}
@@ -216,6 +217,7 @@ func parseRequest(req *http.Request) (request, error) {
 	defer req.Body.Close()
 	var body struct {
 		Topic, Title, Message string
+		SequenceID            string `json:"sequence_id"`
 		Priority              int
 		Actions               []button
 	}
@@ -224,13 +226,10 @@ func parseRequest(req *http.Request) (request, error) {
 	}
 	text, more := strings.CutSuffix(renewalLine.ReplaceAllString(body.Message, ""), moreLine)
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
-	r := request{topic: body.Topic, title: body.Title, lines: lines, more: more, isCall: body.Priority == 5, buttons: body.Actions}
-	for _, line := range lines {
-		if match := botCallLine.FindStringSubmatch(line); match != nil {
-			r.botRooms = append(r.botRooms, match[1]+match[2])
-		}
-	}
-	return r, nil
+	return request{
+		topic: body.Topic, title: body.Title, lines: lines, more: more, buttons: body.Actions,
+		isCall: body.Priority == 5, sequenceID: body.SequenceID, isByBot: slices.ContainsFunc(lines, botCallLine.MatchString),
+	}, nil
 }
 
 // answers has the status and the body that the real server sends.

@@ -30,8 +30,10 @@ func simulateTaps(r *run, seed uint64) *oracle {
 	rounds := []func(){d.tapThenFailOver, d.tapAtStaleNode, d.tapWithoutMajority, d.tapWhileLeaderDies, d.tapWhileStreamsFail, d.tapDuringOutage}
 	later := rounds[2:] // the first rounds need nodes that have had no failed push
 	d.plan.rng.Shuffle(len(later), func(i, j int) { later[i], later[j] = later[j], later[i] })
+	d.afterFailover = minInterval + patience // lets law 1 judge the newer call
 	if seed == briefSeed {
 		rounds = rounds[:2]
+		d.afterFailover = settled + poll
 	}
 	d.tapDuringNight()
 	for _, round := range rounds {
@@ -48,10 +50,11 @@ func simulateTaps(r *run, seed uint64) *oracle {
 // drill is a team whose members answer from their phones.
 type drill struct {
 	*team
-	plan    dice
-	faults  outages
-	began   time.Time        // of the round
-	changes []func(*mention) // those that no member has had yet
+	plan          dice
+	faults        outages
+	afterFailover time.Duration    // the wait in tapThenFailOver
+	began         time.Time        // of the round
+	changes       []func(*mention) // those that no member has had yet
 }
 
 func newDrill(r *run, ns *nodes, plan dice) *drill {
@@ -65,7 +68,7 @@ func newDrill(r *run, ns *nodes, plan dice) *drill {
 	outsider.in[privateRoom] = false
 	d.do(ignorer, fsm.SetIgnored{Who: d.caller(0).identity(), On: true})
 	ignorer.ignores[d.caller(0)] = true
-	ns.wait(spread)
+	ns.wait(settled)
 	return d
 }
 
@@ -92,12 +95,13 @@ func (d *drill) alarm() {
 
 // awaitPushes waits until the phones have the calls of this round, but for at most one interval.
 func (d *drill) awaitPushes() {
-	waiting := filter(d.recent(), func(m *mention) bool { return m.isCall && m.isOwedUntil(time.Now()) })
+	waiting := filter(d.recent(), func(m *mention) bool { return m.isCall && m.isAllowedUntil(time.Now()) })
 	for end := time.Now().Add(minInterval); len(waiting) > 0 && !time.Now().After(end); {
 		d.nodes.wait(poll)
 		pushes := filter(d.nodes.server.pushes(), request.isDelivered)
 		waiting = slices.DeleteFunc(waiting, func(m *mention) bool {
-			return slices.ContainsFunc(pushes, func(r request) bool { return r.shows(m) })
+			line := m.allowed.at(time.Now()).value.line
+			return slices.ContainsFunc(pushes, func(r request) bool { return r.mayInclude(m) && slices.Contains(r.lines, line) })
 		})
 	}
 	d.nodes.wait(poll)
@@ -150,7 +154,7 @@ func (d *drill) tapOldButtons() {
 			d.send(u.nick, pick(d.dice, tickets))
 		}
 	}
-	d.nodes.wait(recovery + 2*poll)
+	d.nodes.wait(tapTime + 2*poll)
 }
 
 // forge posts junk, altered tickets, and tickets that members make for messages that do not call them. It comes before
@@ -171,7 +175,7 @@ func (d *drill) forge() {
 			d.send("a stranger", pick(d.dice, d.forgeries(t, u)))
 		}
 	}
-	d.nodes.wait(tapDelay + 2*poll)
+	d.nodes.wait(2 * poll)
 }
 
 // forgeries returns what a stranger can make of a user's ticket.
@@ -208,7 +212,6 @@ func (d *drill) change() {
 		d.nodes.stalledUntil.Store(new(time.Now().Add(stall)))
 		d.send(u.nick, ticket{u.topic, []string{idOf(call.id)}}.String())
 		d.nodes.wait(stall / 2)
-		u.touches.set(d.next())
 		d.changes[0](call)
 		d.changes = d.changes[1:]
 		d.updateTimelines()
@@ -277,14 +280,14 @@ func (d *drill) tapThenFailOver() {
 	d.callRoom(d.caller(2), "#ops") // waits for its push too, while the next taps follow it
 	d.updateTimelines()
 	d.tapButtons(d.users...)
-	d.nodes.wait(tapDelay + 2*time.Second)
+	d.nodes.wait(tapTime + 3*poll)
 	if d.plan.oneIn(2) { // the taps leave the memory too
 		d.flood("#ops")
 		d.updateTimelines()
 	}
 	pick(d.plan, []func(){d.nodes.killLeader, d.nodes.restartLeader, d.nodes.isolateLeader})()
 	d.nodes.awaitLeader()
-	d.nodes.wait(handover)
+	d.nodes.wait(d.afterFailover)
 }
 
 // tapAtStaleNode lets only an isolated node hear the taps. It knows neither the changes nor the last call.
@@ -298,7 +301,7 @@ func (d *drill) tapAtStaleNode() {
 	d.nodes.wait(d.plan.between(0, 40*time.Second))
 	d.nodes.heal()
 	d.nodes.cluster.Await("the node serves again", stale.IsServing)
-	d.nodes.wait(recovery + 3*poll)
+	d.nodes.wait(tapTime + 3*poll)
 }
 
 func (d *drill) tapWithoutMajority() {
@@ -311,7 +314,7 @@ func (d *drill) tapWithoutMajority() {
 	}
 	d.nodes.heal()
 	d.nodes.awaitLeader()
-	d.nodes.wait(2 * recovery)
+	d.nodes.wait(2 * tapTime)
 }
 
 func (d *drill) tapWhileLeaderDies() {
@@ -321,7 +324,7 @@ func (d *drill) tapWhileLeaderDies() {
 	pick(d.plan, []func(){d.nodes.killLeader, d.nodes.restartLeader, d.nodes.isolateLeader})()
 	d.tapButtons(pick(d.dice, d.users))
 	d.nodes.awaitLeader()
-	d.nodes.wait(2 * recovery)
+	d.nodes.wait(2 * tapTime)
 }
 
 // tapWhileStreamsFail breaks or silences each subscription, while pushes and checks succeed.
@@ -337,7 +340,7 @@ func (d *drill) tapWhileStreamsFail() {
 		}
 	}
 	d.tapButtons(d.users...)
-	d.nodes.wait(resubscribe + recovery)
+	d.nodes.wait(patience + tapTime)
 }
 
 // tapDuringOutage lets phones reach ntfy while some or all nodes do not.
@@ -347,7 +350,7 @@ func (d *drill) tapDuringOutage() {
 	d.tapButtons(d.users...)
 	d.nodes.wait(d.plan.between(10*time.Second, 2*time.Minute))
 	d.faults.end()
-	d.nodes.wait(resubscribe + recovery)
+	d.nodes.wait(patience + tapTime)
 }
 
 // tapDuringNight lets members tap soon after the calls, shortly before their tickets expire, and afterwards. A bot calls a
@@ -358,13 +361,13 @@ func (d *drill) tapDuringNight() {
 	d.callAsBot("#dev", 1)
 	d.nodes.wait(poll)
 	d.tapButtons(d.users[0])
-	d.nodes.wait(recovery)
+	d.nodes.wait(tapTime)
 	d.flood(pick(d.dice, d.rooms))
 	d.updateTimelines()
 	d.nodes.sleep(ticketLife - margin)
 	d.tapButtons(d.users[:4]...)
-	d.nodes.wait(2 * recovery)
+	d.nodes.wait(2 * tapTime)
 	d.nodes.sleep(margin)
 	d.tapButtons(d.users...)
-	d.nodes.wait(2 * recovery)
+	d.nodes.wait(2 * tapTime)
 }

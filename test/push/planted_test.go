@@ -33,6 +33,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		{"no voter stands in", freezeReports, notPushed},
 		{"every tenth push is lost", loseSomePushes, notPushed},
 		{"calls have a lower priority", editPushes(`"priority":5`, `"priority":4`), notPushed},
+		{"calls replace each other", editPushes(`"priority":5`, `"priority":5,"sequence_id":"a"`), silentPush},
 		{"a failure stays on its node", freezeReports, notWarned},
 		{"reports are half a minute late", delayReports, notWarned},
 		{"a 429 is taken for success", misread(limits, accepts), notWarned},
@@ -73,7 +74,7 @@ func TestElectionAfterFailedPushIsFound(t *testing.T) {
 		defer nodes.close()
 		users := newChat(r, nodes, nil)
 		nodes.setNtfy(refuses, nodes.awaitLeader())
-		nodes.wait(2 * checkInterval)
+		nodes.wait(patience)
 		o := newOracle(users)
 		o.judge()
 		if !slices.ContainsFunc(o.violations, func(v violation) bool { return v.rule == needlessVote }) {

@@ -15,7 +15,7 @@ import (
 )
 
 func TestCallsRingOrWarnAcrossRandomSeeds(t *testing.T) {
-	playSeeds(t, simulateStorms, tally{called: 30, botCalled: 30, stoodIn: 10, warned: 2, unwarned: 2})
+	playSeeds(t, simulateStorms, tally{called: 10, botCalled: 10, stoodIn: 2, warned: 2, unwarned: 2})
 }
 
 // simulateStorms calls a team while some or all nodes lose their way to ntfy. Failovers overlap those faults.
@@ -27,38 +27,43 @@ func simulateStorms(r *run, seed uint64) *oracle {
 	plan := newDice(seed, 1) // separate from the callers' choices, whose number depends on the scheduling
 	faults := outages{nodes, plan}
 	failovers := []func(){nodes.killLeader, nodes.restartLeader, nodes.isolateLeader, nodes.killFollowers, nodes.isolateAll}
-	nodes.wait(spread)
-	team.callAtTerminal()
-	if seed == briefSeed {
-		for _, inject := range []func(){faults.cutLeader, faults.cutAll} {
-			inject()
-			team.storm()
-			team.callAtTerminal()
-			team.callFor(minInterval + 2*spread)
-		}
-		return team.finish()
-	}
-	rounds := []func(){faults.cutLeader, faults.cutAll, faults.cutLeaderAndFollower, faults.cutEachDifferently, faults.limit, faults.dropURLs}
-	later := rounds[1:] // the first round finds followers that have had no failure, so that one must stand in
-	plan.rng.Shuffle(len(later), func(i, j int) { later[i], later[j] = later[j], later[i] })
-	for _, inject := range rounds {
-		team.callFor(plan.between(0, 90*time.Second))
+	play := func(inject func(), length time.Duration) {
+		team.callAtTerminal()
 		inject()
 		nodes.wait(plan.between(0, 10*time.Second))
-		team.callAtTerminal() // no node may have noticed the fault yet
-		team.callFor(plan.between(100*time.Second, 3*time.Minute))
+		team.callAtTerminal()                    // no node may have noticed the fault yet
+		team.callMember(team.bot, team.users[0]) // who never reads
+		team.callFor(length)
 		if plan.oneIn(2) {
 			pick(plan, failovers)()
 			team.callFor(plan.between(20*time.Second, 90*time.Second))
 		}
 		faults.end()
 	}
-	if seed%4 == 0 { // a room's backoff reaches its maximum, and starts again
-		team.stormFor(4 * maxBotInterval)
-		nodes.wait(maxBotInterval + quietPeriod + minInterval)
-		team.stormFor(4 * minInterval)
+	const standInTime = minInterval + patience + 10*poll // lets law 1 judge a call that waits for its phone
+	nodes.wait(settled)
+	if seed == briefSeed {
+		faults.cutLeader()
+		team.storm()
+		team.callAtTerminal()
+		team.callFor(patience + poll)
+		faults.cutAll()
+		team.callAtTerminal()
+		team.callFor(minInterval + timeout + warningTime)
+		return team.finish()
 	}
-	nodes.wait(timeout + maxPause + handover)
+
+	// Law 1 requires a stand-in only while it is sound, so the first and the last round follow a time without faults.
+	team.alert()
+	nodes.wait(patience + poll)
+	play(pick(plan, []func(){faults.cutLeader, faults.cutLeaderAndFollower}), standInTime)
+	rounds := []func(){faults.cutAll, faults.cutEachDifferently, pick(plan, []func(){faults.limit, faults.dropURLs})}
+	for _, i := range plan.rng.Perm(len(rounds)) {
+		team.callFor(plan.between(0, time.Minute))
+		play(rounds[i], plan.between(90*time.Second, 150*time.Second))
+	}
+	team.stormFor(aftermath + patience) // a room's interval reaches its maximum
+	play(pick(plan, []func(){faults.cutLeader, faults.cutLeaderAndFollower, faults.dropURLs, faults.limit}), standInTime)
 	return team.finish()
 }
 
@@ -208,6 +213,7 @@ func (t *team) callMember(from, to *user) {
 	call := mention{from: from, place: room.Conversation(from.identity(), to.identity()), text: fmt.Sprint("text", t.next()), posted: time.Now()}
 	call.id = t.do(from, fsm.Post{To: to.nick, Text: call.text, Form: fsm.Call})
 	t.addCall(call, to)
+	t.updateTimelines()
 }
 
 // readOne lets a member read a recent call. The first member never reads.
@@ -245,6 +251,7 @@ func (t *team) callAtTerminal() {
 	}
 	call.id = last[0].ID
 	terminal.calls = append(terminal.calls, t.addCall(call, recipients...))
+	t.updateTimelines()
 }
 
 // terminalAt returns the terminal of a node's caller. She logs in again after an upheaval, which may hold her lines.

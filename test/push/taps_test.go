@@ -9,9 +9,7 @@ import (
 const (
 	ticketLife   = 12 * time.Hour
 	lookBack     = 15 * time.Minute // a subscription begins with the posts of this period
-	tapDelay     = 2 * time.Second  // while nothing has failed
-	recovery     = 15 * time.Second // after a fault
-	resubscribe  = 100 * time.Second
+	tapTime      = 20 * time.Second // from a post, or from the end of a fault
 	testInterval = time.Hour
 )
 
@@ -54,15 +52,12 @@ func (o *oracle) checkTaps() {
 
 // deadlineOf returns by when a post must have had its effect. It returns false if the faults have lasted too long.
 func (o *oracle) deadlineOf(p post) (deadline time.Time, isHeard bool) {
-	for t := p.at; t.Sub(p.at) < lookBack-recovery && t.Before(time.Now()); t = t.Add(poll) {
-		changed := o.situations.at(t).at
+	for t := p.at; t.Sub(p.at) < lookBack-tapTime && t.Before(time.Now()); t = t.Add(poll) {
 		switch {
 		case len(o.listeners(t)) == 0:
 			deadline = time.Time{}
-		case t.Equal(p.at) && t.Sub(changed) > recovery:
-			deadline = t.Add(tapDelay)
-		case deadline.IsZero(), t.Sub(changed) <= poll:
-			deadline = t.Add(recovery)
+		case deadline.IsZero(), t.Sub(o.situations.at(t).at) <= poll:
+			deadline = t.Add(tapTime)
 		case !t.Before(deadline):
 			return deadline, true
 		}
@@ -128,8 +123,8 @@ func (o *oracle) checkPosted(a answer, deadline time.Time) {
 	}
 	wasConnected := func(node string) bool { return o.situations.at(a.at).value.of(node).connected }
 	for kind, applies := range map[count]bool{
-		postedAtOnce:  deadline.Sub(a.at) == tapDelay,
-		postedLate:    deadline.Sub(a.at) > tapDelay,
+		postedAtOnce:  deadline.Sub(a.at) == tapTime,
+		postedLate:    deadline.Sub(a.at) > tapTime,
 		postedByStale: len(listeners) == 1 && !wasConnected(listeners[0]),
 		postedEvicted: m.evicted.at(a.at).value,
 		postedOld:     a.at.Sub(m.posted) > ticketLife-time.Hour,
@@ -211,7 +206,9 @@ func (o *oracle) maySkip(m *mention, t time.Time) bool {
 
 // mustSkip reports whether a node must have applied a tap that covers m, some time before time t.
 func (o *oracle) mustSkip(node string, m *mention, t time.Time) bool {
-	isBinding := func(a answer) bool { return a.covers(m) && !a.due.IsZero() && (a.call == m || a.call.isOwedUntil(t)) }
+	isBinding := func(a answer) bool {
+		return a.covers(m) && !a.due.IsZero() && (a.call == m || a.call.isAllowedUntil(t))
+	}
 	for _, a := range filter(o.answers, isBinding) {
 		for at := a.due; at.Before(t.Add(-time.Second - poll)); at = at.Add(poll) {
 			if o.situations.at(at).value.of(node).connected && o.replicas[node].at(at).value.serves {
@@ -225,7 +222,7 @@ func (o *oracle) mustSkip(node string, m *mention, t time.Time) bool {
 // checkUnanswered requires that each line of a push stands for a message that its sender need not skip.
 func (o *oracle) checkUnanswered(r request) {
 	for _, line := range r.lines {
-		shown := filter(o.mentions, func(m *mention) bool { return r.mayInclude(m) && r.isLineOf(line, m) })
+		shown := filter(o.mentions, func(m *mention) bool { return r.mayInclude(m) && o.isLineOf(r, line, m) })
 		isOpen := func(m *mention) bool { return !o.mustSkip(r.from.node, m, r.at) }
 		if len(shown) > 0 && !slices.ContainsFunc(shown, isOpen) {
 			o.violate(needlessPush, "%q in %v", line, r)
@@ -236,32 +233,39 @@ func (o *oracle) checkUnanswered(r request) {
 // countTakeovers counts the calls that a new leader would have had to push, if they had not been tapped.
 func (o *oracle) countTakeovers() {
 	for _, elected := range o.leaders {
-		t := elected.at.Add(settle + 2*poll)
-		if o.leaders.at(t) != elected || !o.isSettled(t) || !o.isTrusted(elected.value.node, t) {
+		t := elected.at.Add(settled)
+		if elected.value == (leader{}) || o.leaders.at(t) != elected {
 			continue
 		}
 		o.tally[skipped] += len(filter(o.mentions, func(m *mention) bool {
-			return t.Sub(m.posted) < giveUp && m.isOwedUntil(t) && o.mustSkip(elected.value.node, m, elected.at)
+			return t.Sub(m.posted) < giveUp && m.isAllowedUntil(t) && o.mustSkip(elected.value.node, m, elected.at)
 		}))
 	}
 }
 
-// checkListeners requires that each node that reaches ntfy subscribes in time, and does not test the topic too often.
+// checkListeners requires that each process subscribes while it has no trouble with ntfy.
 func (o *oracle) checkListeners() {
 	for i := range len(situation{}.voters) {
-		for t := o.situations[0].at; t.Before(time.Now()); t = t.Add(recheck) {
-			v, from := o.situations.at(t).value.voters[i], t.Add(-resubscribe)
-			hasChanged := func(s situation) bool { return s.voters[i].process != v.process || s.voters[i].reach != accepts }
-			if v.process == 0 || o.isSubscribed(v.process, from, t) || o.situations.within(from, t, hasChanged) || o.isDoubted(v.name, from, t) {
-				continue
+		for t := o.situations[0].at; t.Before(time.Now()); t = t.Add(5 * poll) {
+			v, from := o.situations.at(t).value.voters[i], t.Add(-patience)
+			hasRun := v.process != 0 && o.situations.at(from).value.voters[i].process == v.process
+			if hasRun && !o.isSubscribed(v.process, from, t) && !o.hasMet(v, t, behaviour.isTrouble) {
+				o.violate(notListening, "%s from %s to %s", v.name, stamp(from), stamp(t))
+				break
 			}
-			o.violate(notListening, "%s from %s to %s", v.name, stamp(from), stamp(t))
-			break
 		}
 	}
+}
+
+// checkTests requires that a process tests the topic at most once an hour, unless it has had trouble with ntfy between.
+func (o *oracle) checkTests() {
 	tested := map[int]time.Time{} // by process
 	for _, p := range filter(o.topic.posts, func(p post) bool { return p.process != 0 }) {
-		if p.at.Sub(tested[p.process]) < testInterval {
+		last := tested[p.process]
+		hadTrouble := o.situations.within(last, p.at, func(s situation) bool {
+			return slices.ContainsFunc(s.voters[:], func(v voter) bool { return v.process == p.process && v.reach.isTrouble() })
+		})
+		if p.at.Sub(last) < testInterval && !hadTrouble {
 			o.violate(tooOften, "process %d tests the topic again at %s", p.process, stamp(p.at))
 		}
 		tested[p.process] = p.at

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net/netip"
-	"regexp"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -14,13 +14,13 @@ import (
 	"moniker/test/support/testkey"
 )
 
-// calledText begins the answer to a call that has no warning.
-const calledText = "Called "
+// These words identify the two warnings of a caller.
+const (
+	failingText = "the ntfy server fail"
+	limitedText = "the limit of the ntfy server"
+)
 
-// aboutCall matches the part of a line from which on it reports on a call.
-var aboutCall = regexp.MustCompile(`(No phone rings|Phones may|Called |\d+ of \d+ ).*`)
-
-// terminal is a caller's SSH session. Its lines and the time of its end may be read after close.
+// terminal is a caller's SSH session. Its warnings and the time of its end may be read after close.
 type terminal struct {
 	*run
 	caller *user
@@ -31,7 +31,7 @@ type terminal struct {
 
 	opened, closed time.Time
 	calls          [][]*mention
-	lines          []change[string] // those that report on a call
+	warnings       []change[string]
 }
 
 // openTerminal logs a user in, at a terminal so wide that no line wraps.
@@ -61,8 +61,8 @@ func (t *terminal) name() string { return t.caller.nick + "@" + t.node }
 func (t *terminal) read(screen io.Reader) {
 	defer close(t.done)
 	for lines := bufio.NewScanner(screen); lines.Scan(); {
-		if text := aboutCall.Find(lines.Bytes()); text != nil {
-			t.lines = append(t.lines, change[string]{time.Now(), string(text)})
+		if line := lines.Text(); strings.Contains(line, failingText) || strings.Contains(line, limitedText) {
+			t.warnings = append(t.warnings, change[string]{time.Now(), line})
 		}
 	}
 	t.closed = time.Now()

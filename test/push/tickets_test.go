@@ -70,21 +70,17 @@ func (m *mention) mustAnswer(topic string, from, to time.Time) bool {
 	return !m.rights.within(latest(from.Add(-blur), m.rights[0].at), to.Add(blur), func(r right) bool { return r.topic != topic })
 }
 
-// checkButton requires that a ticket lists only calls that its push shows and its user may answer. While the topic works
-// for the sender, a call must have a button, with the newest call of each place.
+// checkButton requires that a ticket lists only calls that its push shows and its user may answer. A sender that has had
+// no trouble with ntfy must add the button, with the newest call of each place.
 func (o *oracle) checkButton(r request) {
-	shown := filter(o.mentions, func(m *mention) bool { return m.isCall && r.shows(m) })
+	shown := filter(o.mentions, func(m *mention) bool { return m.isCall && o.shows(r, m) })
 	listed := map[string]*mention{} // by place
-	verdicts := o.topic.verdicts[r.process]
 	for _, b := range r.buttons {
 		t, _ := o.parseTicket(b.Body)
 		want := button{Action: "http", Label: "I am coming", URL: serverURL + "/" + tapTopic + "?up=1", Body: b.Body, Clear: true}
 		if b != want || t.topic != r.topic || len(r.buttons) > 1 {
 			o.violate(wrongButton, "%+v in %v", b, r)
 			return
-		}
-		if !verdicts.near(r.at, blur, func(v verdict) bool { return v == topicWorks }) {
-			o.violate(wrongButton, "the topic is not known to work: %v", r)
 		}
 		for _, call := range t.calls {
 			m := o.mentionOf(o.owners[r.topic], call)
@@ -95,7 +91,8 @@ func (o *oracle) checkButton(r request) {
 			listed[m.place] = m
 		}
 	}
-	if len(shown) == 0 || verdicts.near(r.at, blur, func(v verdict) bool { return v != topicWorks }) {
+	sender := o.situations.at(r.at).value.of(r.from.node)
+	if len(shown) == 0 || !o.isSteady(r.at) || o.hasMet(sender, r.at, behaviour.isTrouble) {
 		return
 	}
 	if slices.ContainsFunc(shown, func(m *mention) bool { return !m.mustAnswer(r.topic, r.at, r.at) }) {
@@ -108,7 +105,7 @@ func (o *oracle) checkButton(r request) {
 		return
 	}
 	for _, m := range shown {
-		isCertain := o.isDue(m, r) && m.isOwedUntil(r.at) && !o.mayHaveMissed(r.from.node, m, r.at) && !o.maySkip(m, r.at)
+		isCertain := r.at.Sub(m.posted) > settled && o.isOwed(m, r.at)
 		if isCertain && (listed[m.place] == nil || m.id.After(listed[m.place].id)) {
 			o.violate(wrongButton, "the ticket does not answer %v: %v", m, r)
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -27,19 +26,10 @@ type post struct {
 
 // topic stands in for the topic for taps. It keeps all posts, and a record of all subscriptions.
 type topic struct {
-	mu       sync.Mutex
-	posts    []post
-	streams  []*stream
-	verdicts map[int]timeline[verdict] // by process
+	mu      sync.Mutex
+	posts   []post
+	streams []*stream
 }
-
-// verdict is what a process must know about the topic. It is empty at first.
-type verdict string
-
-const (
-	topicWorks   verdict = "its test has come back, and no refusal lasts"
-	topicRefused verdict = "ntfy has refused a request, and has opened no subscription since"
-)
 
 // stream is one subscription. The topic's lock guards its fields.
 type stream struct {
@@ -88,35 +78,12 @@ func (t *topic) subscribe(ctx context.Context, node string, process int, since t
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	t.streams = append(t.streams, s)
 	s.sendLocked(event{ID: "open00000000", Time: now.Unix(), Event: "open"})
-	t.endRefusalLocked(process)
 	for i, p := range t.posts {
 		if now.Sub(p.at) < since {
 			s.sendPostLocked(i)
 		}
 	}
 	return s
-}
-
-func (t *topic) refuse(process int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.setVerdictLocked(process, topicRefused)
-}
-
-// endRefusalLocked makes an earlier test count again. The stand-in never refuses a test that has no login.
-func (t *topic) endRefusalLocked(process int) {
-	if slices.ContainsFunc(t.verdicts[process], func(c change[verdict]) bool { return c.value == topicWorks }) {
-		t.setVerdictLocked(process, topicWorks)
-	}
-}
-
-func (t *topic) setVerdictLocked(process int, v verdict) {
-	if t.verdicts == nil {
-		t.verdicts = map[int]timeline[verdict]{}
-	}
-	verdicts := t.verdicts[process]
-	verdicts.set(v)
-	t.verdicts[process] = verdicts
 }
 
 // silence makes the streams of a node lose all further lines, and returns those streams.
@@ -146,9 +113,6 @@ func (s *stream) endLocked() {
 func (s *stream) sendPostLocked(i int) {
 	p := s.topic.posts[i]
 	s.sendLocked(event{ID: fmt.Sprintf("post%08d", i), Time: p.at.Unix(), Event: "message", Message: p.body})
-	if p.process == s.process && s.ended.IsZero() {
-		s.topic.setVerdictLocked(s.process, topicWorks)
-	}
 }
 
 func (s *stream) sendLocked(e event) {
@@ -202,14 +166,13 @@ func isSubscription(req *http.Request) bool {
 	return req.Method == http.MethodGet && req.URL.Path == "/"+tapTopic+"/json"
 }
 
-// serveTopic answers a node's subscription or its test. Neither is recorded as a request, so that they excuse no late
-// push and no false warning.
+// serveTopic answers a node's subscription or its test. Neither is recorded as a request.
 func (l link) serveTopic(req *http.Request) (*http.Response, error) {
 	node := l.sender().node
 	outcome := l.server.behaviourTo(node)
 	isTest := req.Method == http.MethodPost && req.URL.Path == "/"+tapTopic
 	switch {
-	case outcome != accepts && !outcome.isDenial(): // the request fails like a push
+	case outcome != accepts && outcome != rejectsToken && outcome != forbids: // the request fails like a push
 	case isTest && req.Header.Get("Authorization") == "":
 		outcome = accepts
 	case outcome == rejectsToken:
@@ -218,9 +181,6 @@ func (l link) serveTopic(req *http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusOK, Body: l.server.topic.subscribe(req.Context(), node, l.process, since)}, nil
 	default:
 		outcome = forbids
-	}
-	if outcome.isDenial() {
-		l.server.topic.refuse(l.process)
 	}
 	if isTest {
 		defer req.Body.Close()

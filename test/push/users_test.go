@@ -53,7 +53,7 @@ func newChat(r *run, ns *nodes, rooms []string, nicks ...string) *chat {
 // newUser adds a member of every room, without push.
 func (c *chat) newUser(nick string) *user {
 	u := &user{
-		nick: nick, joined: map[string]time.Time{}, in: map[string]bool{}, silenced: map[string]bool{},
+		nick: nick, in: map[string]bool{}, silenced: map[string]bool{},
 		muted: map[string]bool{}, ignores: map[*user]bool{}, readTo: map[string]id.Event{},
 	}
 	c.allow(u)
@@ -115,6 +115,17 @@ func (c *chat) propose(seat *cluster.Seat, command userCommand) id.Event {
 	return answer.Event
 }
 
+// greet mentions and calls each user, and waits until the pushes are overdue.
+func (c *chat) greet() {
+	c.nodes.wait(settled)
+	for _, u := range c.users {
+		c.post(c.moderator, u, c.rooms[0])
+	}
+	c.call()
+	c.updateTimelines()
+	c.nodes.wait(delay + patience + poll)
+}
+
 // act performs one random action. Most changes concern a recent mention, because its push may still be waiting.
 func (c *chat) act() {
 	switch {
@@ -131,7 +142,6 @@ func (c *chat) act() {
 	default:
 		m := pick(c.dice, c.mentions[max(0, len(c.mentions)-6):])
 		if m.to != c.users[0] && c.canAct(m.to, m) && c.canAct(m.from, m) {
-			m.to.touches.set(c.next())
 			pick(c.dice, []func(*mention){
 				c.read, c.read, c.read, c.read, c.read, c.delete, c.delete, c.edit, c.edit, c.burst,
 				c.leave, c.ban, c.unlist, c.removeKey, c.ignore, c.silence, c.changePush,
@@ -167,7 +177,6 @@ func (c *chat) later(u *user, f func()) {
 			c.later(u, f)
 			return
 		}
-		u.touches.set(c.next())
 		f()
 	})
 }
@@ -248,7 +257,6 @@ func (c *chat) read(m *mention) {
 		c.record("%s reads %v", m.to.nick, m)
 		c.visit(m.to, func(seat *cluster.Seat) { seat.Read(m.place, m.id) })
 		m.to.readTo[m.place] = m.id
-		m.to.reads = append(m.to.reads, reading{time.Now(), m.to.joined[m.place]})
 	}
 }
 
@@ -297,7 +305,7 @@ func (c *chat) flood(name string) {
 
 func (c *chat) join(u *user, name string) {
 	u.readTo[name] = c.do(u, fsm.Join{Room: name, Skeletons: [2]string{name, name}})
-	u.in[name], u.joined[name] = true, time.Now()
+	u.in[name] = true
 }
 
 func (c *chat) leave(m *mention) {
