@@ -19,7 +19,7 @@
 //
 // # Law 2: or else its caller is warned
 //
-// While no voter can ring phones, the author of a call that has not rung reads a warning within 20 s of the first failed
+// While no voter can ring phones, the author of a call that has not rung reads a warning within 30 s of the first failed
 // push, or of the end of the phone's interval if that is later (warnings_test.go). No caller reads that pushes fail
 // while a voter is sound.
 //

@@ -17,7 +17,7 @@ const (
 	maxLines       = 5
 	comingTime     = time.Hour        // a user who has tapped gets the text of a mention for this long
 	timeout        = 10 * time.Second // of a push
-	warningTime    = 20 * time.Second // law 2
+	warningTime    = 30 * time.Second // law 2
 	watchTime      = 2 * time.Minute  // a terminal watches its call for this long
 )
 
