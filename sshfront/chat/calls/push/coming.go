@@ -50,13 +50,12 @@ func placesWhereComing(reader chathistory.Reader, messages []chathistory.Ref, si
 	return coming
 }
 
-// findLastCall returns the newest call of another user in any of the reader's places, or zero if there is none since a
-// time.
+// findLastCall returns the newest call in any of the reader's places, or zero if there is none since a time.
 func findLastCall(reader chathistory.Reader, since id.Wall) id.Event {
 	calls, _ := reader.Open(chathistory.Query{
 		Everywhere: true,
 		Since:      since,
-		Match:      func(row *archival.Row) bool { return row.Call && row.From != reader.Who && !row.Deleted() },
+		Match:      func(row *archival.Row) bool { return row.Call && !row.Deleted() },
 	}).Next(chathistory.Budget{Rows: 1})
 	if len(calls) == 0 {
 		return id.Event{}
