@@ -54,7 +54,7 @@ func TestIRCNoticeKeepsItsMessageTypeOnDelivery(t *testing.T) {
 	alice.sendAndExpect(multilineBatch("bob", "NOTICE bob :```", "NOTICE bob :x", "NOTICE bob :```"),
 		":alice NOTICE bob :```", ":alice NOTICE bob :x", ":alice NOTICE bob :```")
 	alice.sendAndExpect("MONIKER @bob history 1", "NOTICE alice :... <alice> ```", "...x", "...```", "...:    (notice)", "...older...")
-	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "Called 1 member.")
+	r.checkOutputContains(alice.sync("NOTICE #ops :@everyone look"), "/rollcall #ops shows who has answered.")
 }
 
 func TestMessageRefusalsIncludeReason(t *testing.T) {
@@ -178,7 +178,7 @@ func TestMarkReadStopsBeforeRecentCallAndPostDoesNot(t *testing.T) {
 	r.bob.sync("PRIVMSG #ops :plain")
 	posted := time.Now()
 	rig.Eventually(t, testTimeout, "the call gets a time of its own", func() bool { return time.Since(posted) > time.Millisecond })
-	r.checkOutputContains(r.bob.sync("PRIVMSG #ops :@all the database is down"), "Called 1 member.")
+	r.checkOutputContains(r.bob.sync("PRIVMSG #ops :@all the database is down"), "/rollcall #ops shows who has answered.")
 	lines := alice.sync()
 	alice.sync()
 	plain, call := lines[len(lines)-2], lines[len(lines)-1]
