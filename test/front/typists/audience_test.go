@@ -266,12 +266,19 @@ func (c *audienceChecker) checkPosted(m *textMark, e *turn.Event) {
 func (c *audienceChecker) checkOutput(reader *actor, by, output string) {
 	for _, m := range c.findMarks(output) {
 		includes := func(place string) bool {
-			return place == reader.conversationPlace(m.text.writer.who) || reader.rooms[place] || !reader.left[place].Before(m.postedAt)
+			return place == reader.conversationPlace(m.text.writer.who) || reader.rooms[place] || !reader.left[place].Before(m.postedAt) ||
+				c.isHistoryOfOpenRoom(by, place)
 		}
 		if reader != m.text.writer && (m.posted == nil || !includes(m.posted.Place)) {
 			c.reportViolation(m.text, "leaked text", "%s is meant for %s and shown to %s by %s", m.word, c.formatPlaces(m.intended.places...), reader.login, by)
 		}
 	}
+}
+
+// isHistoryOfOpenRoom reports whether a command asks for the history of a room that is open now, which any user may read.
+func (c *audienceChecker) isHistoryOfOpenRoom(command, place string) bool {
+	isOpen := place == "#dev" || (place == privateRoom && !c.opened.IsZero())
+	return isOpen && strings.HasPrefix(command, "history ") && strings.HasSuffix(command, " "+place[1:])
 }
 
 // checkOutcome checks that an entered text was neither lost nor needlessly refused. It is called after all responses

@@ -104,6 +104,7 @@ var (
 	}
 	bobWordPattern   = regexp.MustCompile(`said\d+x`)  // matches the unique words that bob posts
 	aliceWordPattern = regexp.MustCompile(`typed\d+x`) // matches the unique words that alice types
+	readsOpenRoom    = regexp.MustCompile(`^(history .*ops|tail (--json .*)?ops|search in:#ops)$`)
 )
 
 // resolvePlace converts a place as alice types it (#room or @bob) to its name in the state.
@@ -163,6 +164,8 @@ type placeClient struct {
 	switchPending bool   // the user has requested a switch of place and has not seen the response
 	late          bool   // the response to the switch was delayed, and may be a refusal
 	hasDraft      bool   // the prompt holds an unfinished line
+
+	readsOpenRoom bool // the client is a command that names placeRoom, and reads it without joining while it is open
 
 	resumes   bool // the client prints JSON and has requested all events after an ID
 	after     id.Event
@@ -445,7 +448,9 @@ func (r *placeSim) doExecOrBotStep(s placeStep) {
 }
 
 func (r *placeSim) startCommand(name, line string) *placeClient {
-	return r.startSSHClient(name, func(c *ssh.Session) error { return c.Start(line) })
+	pc := r.startSSHClient(name, func(c *ssh.Session) error { return c.Start(line) })
+	pc.readsOpenRoom = readsOpenRoom.MatchString(line)
+	return pc
 }
 
 // ensureTerminal returns the named client from placeTerminals, and starts it if it is not running.
@@ -692,7 +697,13 @@ func (r *placeSim) checkOutput(pc *placeClient) string {
 	out, errs := pc.out.String(), pc.err.String()
 	fresh := out[pc.checked[0]:]
 	for _, word := range bobWordPattern.FindAllString(fresh+errs[pc.checked[1]:], -1) {
-		if !slices.ContainsFunc(pc.views, func(v readAccessSnapshot) bool { return r.texts.isWordReadable(word, v) }) {
+		isReadable := func(v readAccessSnapshot) bool {
+			if pc.readsOpenRoom && v.isRoomOpen {
+				v.open = []string{placeRoom}
+			}
+			return r.texts.isWordReadable(word, v)
+		}
+		if !slices.ContainsFunc(pc.views, isReadable) {
 			return "is shown " + word + ", which was in a closed place, deleted, replaced, erased or of an earlier room"
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
+	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/test/support/memarchive"
 	"moniker/test/support/testkey"
@@ -61,12 +62,16 @@ type readAccessSnapshot struct {
 	applied id.Index
 	open    []string
 	topic   string // the topic shown in the room list
+
+	isRoomOpen bool // placeRoom is open, and no ban keeps alice out
 }
 
 func newReadAccessSnapshot(st *fsm.State) readAccessSnapshot {
 	v := readAccessSnapshot{applied: st.Applied(), open: readablePlaces(st)}
 	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.CanSee(placeRoom, testkey.ID("alice")) {
 		v.topic = ops.Topic.Text
+		_, banned := st.ApplicableBan(placeRoom, ban.Out, testkey.ID("alice"))
+		v.isRoomOpen = !ops.Private && !banned
 	}
 	return v
 }
