@@ -64,7 +64,7 @@ func TestStepsAfterRestoreWorkInTheirOrder(t *testing.T) {
 		{"ban add", []string{"ban", "add", "mallory"}},
 		{"key remove", []string{"key", "remove", "carol", fingerprintOf("phone")}},
 		{"team sync team", []string{"team", "sync", withoutAlex}},
-		{"nick release NAME", []string{"nick", "release", "alex"}},
+		{"nick release alex", []string{"nick", "release", "alex"}},
 		{"team sync", []string{"team", "sync", today}},
 	}
 	for _, span := range commandsAfterRestore(t) {
