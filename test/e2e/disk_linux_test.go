@@ -161,5 +161,5 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rig.Eventually(t, waitTimeout, "the warning ends", func() bool { return operate(check).Exit == exitOK })
+	rig.Eventually(t, waitTimeout, "the warning ends", func() bool { return d.runAdmin(t, "n1", "status", "--strict").Exit == exitOK })
 }
