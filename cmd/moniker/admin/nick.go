@@ -42,7 +42,7 @@ type sessionItem struct {
 
 func (c *call) nickCommand() *cobra.Command {
 	return cli.Group("nick", "manage nicknames and their owners",
-		queryCommand("list", "list all nicknames", c.runNickList),
+		c.nickListCommand(),
 		queryCommand("show NAME", "show a nickname's owner, state and sessions", c.runNickShow),
 		queryCommand("history NAME", "list the changes of a nickname's ownership", c.runNickHistory),
 		c.nickReleaseCommand(), c.nickRenameCommand(), c.nickReserveCommand(),
@@ -57,6 +57,21 @@ func (c *call) nickCommand() *cobra.Command {
 		}))
 }
 
+func (c *call) nickListCommand() *cobra.Command {
+	cmd := queryCommand("list", "list all nicknames", c.runNickList)
+	cmd.Long = `List all nicknames, with their owners' keys and the nodes of their sessions.
+
+LEFT is the time until the nickname is free, unless its owner returns. For a
+nickname that stays, it says why:
+
+  in use      its owner has a session
+  registered  it will be reserved for its owner, and only then counts down
+  team        it belongs to a member of the team, and does not expire
+
+For up to lease.ttl after a node dies, its sessions are still listed.`
+	return cmd
+}
+
 func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 	names := []nickJSON{}
 	var groups [lease.Groups][]nickJSON // one slice per group of nicknames, because growing a single long slice would copy it while the state is locked
@@ -69,25 +84,30 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	names = append(names, slices.Concat(groups[:]...)...)
-	slices.SortFunc(names, func(a, b nickJSON) int { return cmp.Compare(a.Nick, b.Nick) })
+	slices.SortFunc(names, compareNicks)
 	return c.showList(names, []column[nickJSON]{
 		{title: "NAME", cell: func(n nickJSON) string { return n.Nick }},
 		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
 		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
-		{title: "LEFT", cell: nickJSON.timeLeft},
+		{title: "LEFT", cell: func(n nickJSON) string { return cmp.Or(n.whyItStays(), formatTimeLeft(*n.Expires)) }},
 		{title: "KEY", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
 		{title: "SESSIONS", cell: func(n nickJSON) string { return nullString(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
 }
 
-func (n nickJSON) isPermanent() bool { return n.Team && n.State == "reserved" }
+func compareNicks(a, b nickJSON) int { return cmp.Compare(a.Nick, b.Nick) }
 
-// timeLeft formats the time until the nickname's current state expires.
-func (n nickJSON) timeLeft() string {
-	if n.isPermanent() {
-		return "-"
+// whyItStays returns why the nickname keeps its owner beyond Expires, or "" if lease.Table.Tick frees it then.
+func (n nickJSON) whyItStays() string {
+	switch {
+	case n.Team:
+		return "team"
+	case n.Registered && n.State != "reserved":
+		return "registered"
+	case n.State == "held":
+		return "in use"
 	}
-	return formatTimeLeft(*n.Expires)
+	return ""
 }
 
 // nodes returns the sorted names of the nodes that host the nickname's sessions.
@@ -143,13 +163,13 @@ func (c *call) runNickShow(cmd *cobra.Command, args []string) error {
 func describeNick(n nickJSON, grace id.Duration, now timestamp) string {
 	then := "free"
 	switch {
-	case n.State == "held":
+	case n.State == "held" && !n.Owner.Guest():
 		then = formatDuration(grace) + " of grace"
 	case n.State == "grace" && n.Registered:
 		then = "reserved: it is registered"
 	}
-	future := n.timeLeft() + " left, then " + then
-	if n.isPermanent() {
+	future := formatTimeLeft(*n.Expires) + " left, then " + then
+	if n.Team {
 		future = "a nickname of the team does not expire"
 	}
 	out := padLabel(n.Nick) + fmt.Sprintf("%s, fencing token %s; %s\n", n.State, n.Token, future)

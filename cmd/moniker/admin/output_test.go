@@ -156,11 +156,11 @@ func TestNickListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(80, "nick list"), 0, ""+
 		"NAME     STATE  TOKEN  LEFT       KEY              SESSIONS\n"+
-		"alice    held       2  8.8 s      SHA256:JKd708Me  n2\n"+
+		"alice    held       2  in use     SHA256:JKd708Me  n2\n"+
 		"mallory  grace      1  9 min 8 s  SHA256:wKSXdhsX  -\n", "")
 	expectExactOutput(t, f.run(40, "nick list"), 0, ""+
 		"NAME     STATE  TOKEN  LEFT\n"+
-		"alice    held       2  8.8 s\n"+
+		"alice    held       2  in use\n"+
 		"mallory  grace      1  9 min 8 s\n", "")
 	expectExactOutput(t, f.run(40, "nick list --json"), 0,
 		`[{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]},`+
