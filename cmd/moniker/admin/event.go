@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/clipperhouse/displaywidth"
 
@@ -38,11 +39,14 @@ type eventJSON struct {
 	Key            nullString `json:"key,omitempty"` // the key in an "allowed" or "not allowed" event
 }
 
-// causeCell returns the event's cause for a table. The state records the same cause for /quit and /release. JSON calls
-// both "/quit", because programs compare that text.
+// causeCell returns the event's cause for a table. It explains the causes whose text in JSON is too short for a reader.
+// JSON keeps those texts, because programs compare them.
 func (e eventJSON) causeCell() nullString {
-	if string(e.Cause) == record.Cause(turn.Quit) {
-		return "/quit or /release"
+	switch string(e.Cause) {
+	case record.Cause(turn.Quit):
+		return "/quit or /release" // the state records the same cause for both
+	case record.Cause(turn.ItsOwner):
+		return "owner connected"
 	}
 	return e.Cause
 }
@@ -143,6 +147,8 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 		name, details = j.Setting, "is "+j.Value
 	case turn.KeyAdded, turn.KeyRemoved:
 		details = nullString(shortKey(string(j.Value)))
+	case turn.LeaderStarted:
+		details = "new Raft leader"
 	case turn.LevelRaised:
 		details = "to feature level " + j.Value
 	}
@@ -153,7 +159,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 	if e.Kind == turn.SettingSet || e.Kind == turn.LevelRaised {
 		key = j.By
 	}
-	row := watchRow{at: timestamp(e.Wall), event: j.Event, name: name, token: j.Token, key: key, node: j.Node, details: details}
+	row := watchRow{when: j.Time.time().Format(time.TimeOnly), event: j.Event, name: name, token: j.Token, key: key, node: j.Node, details: details}
 	return append(out, w.layout.row(row)...)
 }
 
@@ -233,10 +239,9 @@ type watchLayout struct {
 	columns []watchColumn
 }
 
-// watchRow holds the values that watch shows for one event.
+// watchRow holds the values that watch shows for one event or one present owner.
 type watchRow struct {
-	at                              timestamp
-	event                           string
+	when, event                     string
 	name, token, key, node, details nullString
 }
 
@@ -251,7 +256,7 @@ type watchColumn struct {
 
 func newWatchLayout(width, token, node int) watchLayout {
 	return watchLayout{width, []watchColumn{
-		{title: "TIME (UTC)", cell: func(r watchRow) string { return r.at.time().Format("15:04:05") }},
+		{title: "TIME (UTC)", cell: func(r watchRow) string { return r.when }},
 		{title: "EVENT", width: len("attached"), cell: func(r watchRow) string { return r.event }},
 		{title: "NAME", width: 8, cell: func(r watchRow) string { return r.name.orDash() }},
 		{title: "TOKEN", width: token, right: true, cell: func(r watchRow) string { return r.token.orDash() }},

@@ -25,8 +25,8 @@ func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 		upgraded := "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to " + newestLevelLine
 		const keys = "10:52:08    key added  alice        -  SHA256:JKd708Me  -     SHA256:phone\n" +
 			"10:52:08    key removed  alice      -  SHA256:JKd708Me  -     SHA256:phone\n"
-		expectExactOutput(t, all.stop(), 0, watchHeader+upgraded+keys, "")
-		expectExactOutput(t, one.stop(), 0, watchHeader+keys, "")
+		expectExactOutput(t, all.stop(), 0, watchHeader+aliceAtStart+malloryAtStart+upgraded+keys, "")
+		expectExactOutput(t, one.stop(), 0, watchHeader+aliceAtStart+keys, "")
 	})
 }
 

@@ -28,8 +28,10 @@ func (c *call) watchCommand() *cobra.Command {
 		return c.runWatch(cmd.Context(), args)
 	})
 	cmd.Use = "watch [NAME...]"
-	cmd.Long = `Show events as this node applies them, one line each, until Ctrl-C or the end of
-the connection. With NAMEs, show only the events of these nicknames.
+	cmd.Long = `Show the present owner of each nickname, in rows marked "at start". Then show
+events as this node applies them, one line each, until Ctrl-C or the end of the
+connection. With NAMEs, show only these nicknames. Without NAMEs, the owners are
+left out if there are more than ` + render.Thousands(maxOwnersShown) + ` nicknames.
 
   nicknames   claimed, attached, detached, in grace, freed, renamed,
               registered, reserved
@@ -37,10 +39,16 @@ the connection. With NAMEs, show only the events of these nicknames.
   moderation  bans, mutes, kicks, deleted messages, the allowlist, moderators
   cluster     nodes that start and stop, new leaders, changed settings, upgrades
 
-Messages are not shown. With -o json each line is an object with the fields
-time, index, event, nick, old, token, owner, node, session, setting, value, by,
-why, room, network, for_ms and reason. Fields that an event does not have are
-null. Only events of the allowlist have the field key.`
+A nickname is held while its owner has a session. "attached" and "detached" mean
+that one session began or ended. After the last one, the nickname is in grace:
+for lease.grace, only its owner can claim it. TOKEN is the fencing token, which
+stays the same for as long as the owner keeps the nickname. A node is "down"
+when it stops, or when it has not renewed its lease for lease.ttl.
+
+Messages are not shown. With -o json there are only events, each an object with
+the fields time, index, event, nick, old, token, owner, node, session, setting,
+value, by, why, room, network, for_ms and reason. Fields that an event does not
+have are null. Only events of the allowlist have the field key.`
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.Annotations[annotationStreaming] = "yes"
 	return cmd
@@ -59,7 +67,8 @@ func (c *call) runWatch(ctx context.Context, nicks []string) error {
 		return cli.Failf("End one of them, or watch through another node.", "%s has %d running watches, and that is the limit.", c.config.Self, maxWatches)
 	}
 	w := &watcher{call: c, names: map[id.Node]string{}, nodes: map[id.Incarnation]id.Node{}}
-	if err := w.start(nicks); err != nil {
+	owners, err := w.start(nicks)
+	if err != nil {
 		return err
 	}
 	wake := make(chan struct{}, 1)
@@ -72,7 +81,7 @@ func (c *call) runWatch(ctx context.Context, nicks []string) error {
 	check := time.NewTicker(quorumCheckInterval)
 	defer check.Stop()
 	if !w.json {
-		w.write(w.layout.header())
+		w.beginTable(owners)
 	}
 	for {
 		if err := w.drain(ctx); err != nil {
@@ -108,13 +117,14 @@ type watcher struct {
 	writeFailed bool // the output cannot be written
 }
 
-// start parses the nickname filter, positions the cursor after the newest event and authorizes the caller.
-func (w *watcher) start(nicks []string) error {
+// start parses the nickname filter, positions the cursor after the newest event and authorizes the caller. It
+// returns the owners as of the cursor, so that each change is either in the owners or among the events.
+func (w *watcher) start(nicks []string) (owners presentOwners, err error) {
 	var wanted []nick.Nickname
 	for _, t := range nicks {
 		n, err := parseNick(t)
 		if err != nil {
-			return err
+			return presentOwners{}, err
 		}
 		wanted = append(wanted, n)
 	}
@@ -131,6 +141,9 @@ func (w *watcher) start(nicks []string) error {
 				missing = append(missing, found)
 			}
 		}
+		if !w.json {
+			owners = readPresentOwners(s, w.nickKeys)
+		}
 		for _, i := range s.Lease().Incarnations() {
 			w.nodes[i.ID] = i.Node
 		}
@@ -141,12 +154,12 @@ func (w *watcher) start(nicks []string) error {
 		w.layout = newWatchLayout(w.Width, len(s.Lease().Last().String()), longest)
 	})
 	if err := w.authorize(); err != nil { // authorize after setting the cursor, so that the watch sees an event if the caller loses operator rights later
-		return err
+		return presentOwners{}, err
 	}
 	for _, n := range missing {
 		fmt.Fprintf(w.Stderr, "no user has the nickname %s, but %s looks similar\n", n.requested.Display, n.similar)
 	}
-	return nil
+	return owners, nil
 }
 
 // drain shows all new events, with one write for each batch.

@@ -123,6 +123,12 @@ func (w *runningWatch) stop() callResult {
 
 const watchHeader = "TIME (UTC)  EVENT     NAME      TOKEN  KEY              NODE  WHY\n"
 
+// The rows with which a watch of newPopulatedCluster begins.
+const (
+	aliceAtStart   = "at start    held      alice         2  SHA256:JKd708Me  n2    in use\n"
+	malloryAtStart = "at start    grace     mallory       1  SHA256:wKSXdhsX  -     free in 9 min\n"
+)
+
 // publishSampleEvents applies a fixed sequence of logins, a rename, logouts and cluster changes for the watch tests.
 func publishSampleEvents(f *fakeCluster) {
 	f.advanceTime(40 * time.Second)
@@ -150,7 +156,7 @@ func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 		publishSampleEvents(f)
 		expectExactOutput(t, w.stop(), 0, watchHeader+
 			"10:31:40    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
-			"10:31:41    attached  alice         1  SHA256:JKd708Me  n2    its owner\n"+
+			"10:31:41    attached  alice         1  SHA256:JKd708Me  n2    owner connected\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n1    connection ended\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n2    /nick\n"+
 			"10:31:41    grace     alice         1  SHA256:JKd708Me  n2    /nick\n"+
@@ -158,7 +164,7 @@ func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 			"10:31:41    renamed   anna          2  SHA256:JKd708Me  n2    was alice\n"+
 			"10:31:41    detached  anna          2  SHA256:JKd708Me  n2    connection ended\n"+
 			"10:31:41    grace     anna          2  SHA256:JKd708Me  n2    connection ended\n"+
-			"10:31:41    leads     -             -  -                n2    -\n"+
+			"10:31:41    leads     -             -  -                n2    new Raft leader\n"+
 			"10:31:41    set       lease.grace   -  SHA256:wKSXdhsX  -     is 1m\n"+
 			"10:31:41    down      -             -  -                n2    node stopped\n", "")
 	})
@@ -226,7 +232,7 @@ func TestWatchShowsBans(t *testing.T) {
 			"10:52:10    banned    mallory       -  SHA256:wKSXdhsX  -     for 1.0 s by a local user\n"
 		const unbanned = "" +
 			"10:52:11    unbanned  mallory       -  SHA256:wKSXdhsX  -     its time is over\n"
-		want := watchHeader +
+		want := watchHeader + aliceAtStart + malloryAtStart +
 			"10:52:08    room given  bob         -  SHA256:cccccccc  -     in #ops by alice\n" +
 			"10:52:08    room taken  bob         -  SHA256:cccccccc  -     in #ops by alice\n" +
 			mallorys +
@@ -242,7 +248,7 @@ func TestWatchShowsBans(t *testing.T) {
 		if rulings != want {
 			t.Errorf("got\n%s\nwant\n%s", rulings, want)
 		}
-		expectExactOutput(t, one.stop(), 0, watchHeader+mallorys+banned+unbanned, "")
+		expectExactOutput(t, one.stop(), 0, watchHeader+malloryAtStart+mallorys+banned+unbanned, "")
 		first, _, _ := strings.Cut(objects.stop().out, "\n")
 		if want := `{"time":"2026-01-06T10:52:08Z","index":22,"event":"muted","nick":"mallory","old":null,"token":null,"owner":"` + string(mallory) +
 			`","node":null,"session":null,"setting":null,"value":null,"by":"` + string(alice) + `","why":null,` +
@@ -276,7 +282,7 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 		synctest.Wait()
 		const claimed = "10:52:08    claimed   bob           3  SHA256:cccccccc  n1    was free\n"
 		const deleted = "10:52:08    deleted   bob           -  SHA256:cccccccc  -     in #ops by alice\n"
-		expectExactOutput(t, all.stop(), 0, watchHeader+claimed+deleted, "")
+		expectExactOutput(t, all.stop(), 0, watchHeader+aliceAtStart+malloryAtStart+claimed+deleted, "")
 		expectExactOutput(t, one.stop(), 0, watchHeader+claimed+deleted, "")
 		lines := strings.Split(objects.stop().out, "\n")
 		if len(lines) != 3 || !strings.Contains(lines[1], `"event":"deleted","nick":"bob","old":null,"token":null,"owner":"`+string(carol)+`"`) ||

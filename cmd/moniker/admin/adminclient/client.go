@@ -181,9 +181,10 @@ func callNode(ctx context.Context, dir string, call socket.Call, s cmdio.Streams
 }
 
 // runWatch runs a streaming call until ctx is done. If the node stops or crashes and dir is a demo directory, the
-// call fails over to another node, trying each node once. Events that occur during a failover are missed.
+// call fails over to another node, trying each node once. Events that occur during a failover are missed, so the
+// next node's table begins with the present owners again.
 func runWatch(ctx context.Context, dir string, call socket.Call, s cmdio.Streams) (exit int, err error) {
-	conn, err := socket.Any(dir)
+	conn, err := socket.Last(dir) // a demo's user kills the first node, and the watch should miss nothing of that
 	if err != nil {
 		return 0, err
 	}

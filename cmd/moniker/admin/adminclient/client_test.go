@@ -64,7 +64,7 @@ func TestExitStatusAfterLossOfNodeSaysWhetherToRepeatTheCommand(t *testing.T) {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		startDyingNode(t, dir, c.output)
+		startDyingNode(t, dir, "n1", c.output)
 		exit, _, errs := adminOutput(t, strings.Fields("--dir "+dir+" "+c.line)...)
 		if exit != c.exit || !strings.Contains(errs, "the node ended before it answered") {
 			t.Errorf("%s after the output %q: exit status %d, want %d: %s", c.line, c.output, exit, c.exit, errs)

@@ -32,9 +32,9 @@ func stoppingNodeHandler(name string) func(context.Context, sshfront.AdminReques
 
 func TestWatchFailsOverToAnotherNode(t *testing.T) {
 	dir := t.TempDir()
-	cmdtest.StartFakeNode(t, dir, "n1", stoppingNodeHandler("n1"))
+	cmdtest.StartFakeNode(t, dir, "n3", stoppingNodeHandler("n3"))
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch", "bob")
-	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
+	if exit != 1 || out != "from n3: watch bob\n" || errs != "1 event skipped\nmoniker: n3 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
 	}
 	cmdtest.StartFakeNode(t, dir, "n2", func(_ context.Context, r sshfront.AdminRequest, _ func(string)) int {
@@ -42,35 +42,35 @@ func TestWatchFailsOverToAnotherNode(t *testing.T) {
 		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
 	})
 	exit, out, errs = adminOutput(t, "--dir", dir, "watch", "bob")
-	if exit != 1 || out != "from n1: watch bob\nfrom n2\n" ||
-		errs != "1 event skipped\nn1 is stopping; watching through n2\nmoniker: 16 watches run on n2.\n  End one of them.\n" {
+	if exit != 1 || out != "from n3: watch bob\nfrom n2\n" ||
+		errs != "1 event skipped\nn3 is stopping; watching through n2\nmoniker: 16 watches run on n2.\n  End one of them.\n" {
 		t.Errorf("with n2: exit %d\n%s%s", exit, out, errs)
 	}
-	exit, _, errs = adminOutput(t, "--dir", filepath.Join(dir, "n1"), "watch")
+	exit, _, errs = adminOutput(t, "--dir", filepath.Join(dir, "n3"), "watch")
 	if exit != 1 || strings.Contains(errs, "through n2") {
-		t.Errorf("of n1 alone: exit %d\n%s", exit, errs)
+		t.Errorf("of n3 alone: exit %d\n%s", exit, errs)
 	}
 }
 
-func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
+func TestWatchBeginsAtLastNodeAndContinuesWhenSeveralNodesStop(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		cmdtest.StartFakeNode(t, dir, n, stoppingNodeHandler(n))
 	}
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch")
 	const skipped = "1 event skipped\n"
-	if exit != 1 || out != "from n1: watch\nfrom n2: watch\nfrom n3: watch\n" ||
-		errs != skipped+"n1 is stopping; watching through n2\n"+skipped+"n2 is stopping; watching through n3\n"+skipped+
-			"moniker: n3 is stopping.\n  Watch through another node.\n" {
+	if exit != 1 || out != "from n3: watch\nfrom n1: watch\nfrom n2: watch\n" ||
+		errs != skipped+"n3 is stopping; watching through n1\n"+skipped+"n1 is stopping; watching through n2\n"+skipped+
+			"moniker: n2 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("exit %d\n%s%s", exit, out, errs)
 	}
 }
 
-// startDyingNode starts the fake node n1 in dir. It sends the given output in answer to its first call, and then drops
+// startDyingNode starts a fake node in dir. It sends the given output in answer to its first call, and then drops
 // the connection, as if it were killed. dir must be short enough for a socket.
-func startDyingNode(t *testing.T, dir, output string) {
-	path := filepath.Join(dir, "n1", datadir.SocketName)
-	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, "n1", datadir.RecordFile), nil, 0o600)); err != nil {
+func startDyingNode(t *testing.T, dir, name, output string) {
+	path := filepath.Join(dir, name, datadir.SocketName)
+	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, name, datadir.RecordFile), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("unix", path)
@@ -96,7 +96,7 @@ func startDyingNode(t *testing.T, dir, output string) {
 // A killed node drops the connection without a shutdown notice. The watch must still fail over.
 func TestWatchContinuesWhenNodeDies(t *testing.T) {
 	dir := rig.SocketDir(t)
-	startDyingNode(t, dir, "")
+	startDyingNode(t, dir, "n3", "")
 	ctx, cancel := context.WithCancel(t.Context())
 	cmdtest.StartFakeNode(t, dir, "n2", func(ctx context.Context, r sshfront.AdminRequest, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"sync"
@@ -216,6 +217,16 @@ func Any(dir string) (net.Conn, error) {
 		return nil, notRunningError("the only node in %s, %s, is not running.", cli.Path(dir), nodes[0])
 	}
 	return nil, notRunningError("none of the %d nodes in %s is running.", len(nodes), cli.Path(dir))
+}
+
+// Last connects to the running demo node with the highest number. If there is none, it returns the result of Any.
+func Last(dir string) (net.Conn, error) {
+	for _, n := range slices.Backward(demoNodeNames(dir)) {
+		if conn, ok := Dial(filepath.Join(dir, n)); ok {
+			return conn, nil
+		}
+	}
+	return Any(dir)
 }
 
 // Other connects to a running demo node whose name is not in exclude. ok is false if there is no such node, or if dir
