@@ -64,7 +64,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 
 // checkStatusWithoutMajority checks what the only running node reports.
 func checkStatusWithoutMajority(t *testing.T, d *demoCluster, up string) {
-	d.runAdmin(t, "status").Want(t, 0, "leader none ", "quorum no, 0 of 3 voters up", "n1    yes    unreachable")
+	d.runAdmin(t, "status").Want(t, 0, "leader none ", "quorum no, 1 of 3 voters reachable, 0 serving", "n1    yes    unreachable")
 	s := runAdminJSON[statusJSON](t, d, "status")
 	if s.Quorum || s.Leader != "" || len(s.Nodes) != 3 {
 		t.Errorf("status is %+v", s)

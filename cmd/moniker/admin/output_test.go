@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -99,12 +100,27 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It has no contact with a leader.\n"+do)
 }
 
+// The last node of three waits for a leader, so it is reachable but does not serve.
+func TestCommandsCountVotersAlikeWithoutMajority(t *testing.T) {
+	f := newEmptyCluster(t)
+	f.readErr = context.DeadlineExceeded
+	f.status.Quorum, f.status.Leader = false, ""
+	f.status.Nodes = []cluster.NodeStatus{
+		{Name: "n1", Voter: true, Reachable: true, NotServing: "waiting"}, {Name: "n2", Voter: true}, {Name: "n3", Voter: true},
+	}
+	for _, line := range []string{"status", "status --check", "nick list"} {
+		if got := f.run(80, line); !strings.Contains(got.out+got.err, " 1 of 3 voters") {
+			t.Errorf("%s does not count 1 of 3 voters:\n%s%s", line, got.out, got.err)
+		}
+	}
+}
+
 func TestStatusDoesNotCountNonServingNodeAsUp(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes[0].Reachable, f.status.Nodes[0].NotServing = true, "read-only"
 	got := f.run(80, "status --strict")
 	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no messages (read-only).") ||
-		!strings.Contains(got.out, "2 of 3 voters up") || !strings.Contains(got.out, "n1    yes    read-only") {
+		!strings.Contains(got.out, "3 of 3 voters reachable, 2 serving") || !strings.Contains(got.out, "n1    yes    read-only") {
 		t.Errorf("got %+v", got)
 	}
 	if out := f.run(80, "status --json").out; strings.Count(out, `"not_serving":"read-only"`) != 1 || !strings.Contains(out, `"degraded":true`) {

@@ -400,7 +400,6 @@ func statusToJSON(s cluster.Status, suspended bool) statusJSON {
 // statusLine returns the summary line above the node table. It drops the rightmost items if they do not fit the
 // width.
 func statusLine(s cluster.Status, width int, color bool) string {
-	_, all := s.Voters()
 	leader, quorum := s.Leader, "yes"
 	if leader == "" {
 		leader = "none"
@@ -414,7 +413,7 @@ func statusLine(s cluster.Status, width int, color bool) string {
 	items := []string{
 		"leader " + leader,
 		fmt.Sprintf("term %d", s.Term),
-		fmt.Sprintf("quorum %s, %d of %d voters up", quorum, s.VotersServing(), all),
+		"quorum " + quorum + ", " + formatVoterCount(s),
 		"cluster time " + formatDuration(id.Duration(s.Time)),
 	}
 	const between = "   "
@@ -424,6 +423,16 @@ func statusLine(s cluster.Status, width int, color bool) string {
 			return line + "\n"
 		}
 	}
+}
+
+// formatVoterCount returns how many voters are reachable, which is what the quorum and all errors count. It calls them
+// "up" only if they all serve, because scripts and operators wait for "3 of 3 voters up".
+func formatVoterCount(s cluster.Status) string {
+	reachable, all := s.Voters()
+	if serving := s.VotersServing(); serving < reachable {
+		return fmt.Sprintf("%d of %d voters reachable, %d serving", reachable, all, serving)
+	}
+	return fmt.Sprintf("%d of %d voters up", reachable, all)
 }
 
 func statusTable(s cluster.Status) render.Table {

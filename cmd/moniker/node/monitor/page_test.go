@@ -95,6 +95,13 @@ func TestStatusPageMarksLaggingNode(t *testing.T) {
 	}
 }
 
+func TestStatusPageCountsVoterThatWaitsForLeader(t *testing.T) {
+	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, NotServing: "waiting"}}})
+	if v.Up != 1 || v.Nodes[0].Up {
+		t.Errorf("want 1 voter up, and its row marked as not serving: %+v", v)
+	}
+}
+
 func TestStatusPageShowsNodes(t *testing.T) {
 	v := statusPageViewFunc(newFakeNode(t), func() time.Duration { return 0 })()
 	want := []pageNodeRow{
