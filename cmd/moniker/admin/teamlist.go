@@ -196,6 +196,7 @@ func (m teamMemberJSON) formatLastLogin(now timestamp) string {
 
 func summarizeTeam(members []teamMemberJSON) string {
 	var withoutPush, withoutKey int64
+	usesCertificates := false
 	for _, m := range members {
 		if !m.hasPush && !m.Bot {
 			withoutPush++
@@ -203,7 +204,13 @@ func summarizeTeam(members []teamMemberJSON) string {
 		if !slices.Contains(m.LogsInWith, withKey) {
 			withoutKey++
 		}
+		if slices.Contains(m.LogsInWith, withCertificate) {
+			usesCertificates = true
+		}
 	}
-	return fmt.Sprintf("%s. Without push: %s. Locked out if single sign-on fails: %s.",
-		render.Plural(len(members), "member"), render.Thousands(withoutPush), render.Thousands(withoutKey))
+	summary := fmt.Sprintf("%s. Without push: %s.", render.Plural(len(members), "member"), render.Thousands(withoutPush))
+	if usesCertificates {
+		summary += " Locked out if single sign-on fails: " + render.Thousands(withoutKey) + "."
+	}
+	return summary
 }

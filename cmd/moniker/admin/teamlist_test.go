@@ -65,7 +65,7 @@ func TestTeamListCountsOnlyPushThatThisNodeCanSend(t *testing.T) {
 	table := func(ben string, withoutPush int) string {
 		return fmt.Sprintf("NAME  LAST LOGIN  PUSH  LOGS IN WITH  OPERATOR\n"+
 			"ann   now         on    key\nben   now         %-6skey\ndan   now         on    key\n"+
-			"3 members. Without push: %d. Locked out if single sign-on fails: 0.\n", ben, withoutPush)
+			"3 members. Without push: %d.\n", ben, withoutPush)
 	}
 	expectExactOutput(t, f.run(0, "team list"), 0, table("on", 3), "n1 has no --push, so it counts every member as without push.\n")
 
