@@ -265,7 +265,7 @@ func TestNodeRemovalCanBeRepeatedAfterTimeout(t *testing.T) {
 		"NODE  VOTER  STATE    APPLIED  SESSIONS  SSH  RELEASE\n"+
 		"n1    yes    leader         0         0       -\n"+
 		"n2    yes    leaving        0         0       -\n"+
-		newestLevelLine, "")
+		newestLevelLine+"Safe to stop a node: no, because n2 is about to lose its vote.\n", "")
 	f.voteStillCounts = false
 	expectExactOutput(t, f.run(80, "node remove n2"), 0, "", removedN2)
 }

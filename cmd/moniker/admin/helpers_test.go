@@ -30,7 +30,7 @@ const (
 	mallory             = id.Identity("SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw")
 )
 
-// newestLevelLine ends the output of `status` and `node list`.
+// newestLevelLine follows the tables of `status` and `node list`.
 var newestLevelLine = fmt.Sprintln("feature level", fsm.Newest)
 
 // fakeCluster implements Node, Cluster and Archive with a real state machine but without Raft or a network.

@@ -17,6 +17,8 @@ import (
 	"moniker/sshfront"
 )
 
+const n1IsDownLine = "Safe to stop a node: no, because n1 is unreachable.\n"
+
 func TestStatusOutput(t *testing.T) {
 	f, newest := newEmptyCluster(t), fmt.Sprint(fsm.Newest)
 	expectExactOutput(t, f.run(80, "status"), 0, ""+
@@ -25,14 +27,14 @@ func TestStatusOutput(t *testing.T) {
 		"n1    yes    unreachable, 6 s   18,224         -  127.0.0.1:2201  -\n"+
 		"n2    yes    up                 18,231         1  127.0.0.1:2202  v1.4.0\n"+
 		"n3    yes    leader             18,231         0  127.0.0.1:2203  v1.4.0\n"+
-		newestLevelLine, "")
+		newestLevelLine+n1IsDownLine, "")
 	expectExactOutput(t, f.run(40, "status"), 0, ""+
 		"leader n3   term 5\n"+
 		"NODE  VOTER  STATE             APPLIED\n"+
 		"n1    yes    unreachable, 6 s   18,224\n"+
 		"n2    yes    up                 18,231\n"+
 		"n3    yes    leader             18,231\n"+
-		newestLevelLine, "")
+		newestLevelLine+n1IsDownLine, "")
 	expectExactOutput(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
 		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
 		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
@@ -52,7 +54,7 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 		"Messages take long to be accepted, because a message to n2 and back takes 312ms.\n"+
 		"The clock of n1 is 5 min behind the other nodes' clocks.\n"+
 		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
-		newestLevelLine, "")
+		newestLevelLine+n1IsDownLine, "")
 	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
 	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) ||
 		!strings.Contains(out, `"clock_ahead_ms":-300000`) {
@@ -391,7 +393,7 @@ func TestTablesNeverWrap(t *testing.T) {
 		"token list", "room list", "ban list", "mute list", "allow list"} {
 		for width := 24; width <= 100; width++ {
 			got := f.run(width, line)
-			for row := range strings.Lines(got.out) {
+			for row := range strings.Lines(strings.TrimSuffix(got.out, n1IsDownLine)) { // the terminal wraps sentences
 				if len(row)-1 > width {
 					t.Fatalf("%s at %d: %q", line, width, row)
 				}

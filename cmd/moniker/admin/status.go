@@ -181,6 +181,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	if suspended {
 		fmt.Fprintln(c.Stdout, suspensionNotice)
 	}
+	io.WriteString(c.Stdout, safeToStopLine(s, suspended, fsm.Query(c.node.View, memberRoles)))
 	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost permanently: moniker recover --help\n", strings.Join(gone, " and "))
 	}
@@ -250,27 +251,31 @@ func (c *call) unconvertedError(s cluster.Status) error {
 func describeDegradedVoters(s cluster.Status) string {
 	var problems []string
 	for _, n := range s.Degraded() {
-		switch {
-		case !n.Reachable:
-			problems = append(problems, n.Name+" is unreachable")
-		case n.DiskStall > 0:
-			problems = append(problems, "the disk of "+n.Name+" is stalled")
-		case n.IsBehind():
-			problems = append(problems, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
-		case !n.Serves():
-			problems = append(problems, n.Name+" accepts no messages ("+n.State()+")")
-		case n.Disk.IsLow():
-			problems = append(problems, "the disk of "+n.Name+" is "+describeLowDisk(n.Disk))
-		case n.Archive.Trouble != "":
-			problems = append(problems, n.Name+" cannot write its archive")
-		default:
-			problems = append(problems, "the archive of "+n.Name+" "+archivetext.DescribeProblem(*n.Archive))
-		}
+		problems = append(problems, describeDegradedVoter(n))
 	}
 	if failing := describeFailingServices(s); failing != "" {
 		problems = append(problems, failing)
 	}
 	return strings.Join(problems, ", ")
+}
+
+// describeDegradedVoter returns the worst problem of a degraded voter.
+func describeDegradedVoter(n cluster.NodeStatus) string {
+	switch {
+	case !n.Reachable:
+		return n.Name + " is unreachable"
+	case n.DiskStall > 0:
+		return "the disk of " + n.Name + " is stalled"
+	case n.IsBehind():
+		return n.Name + " is at least " + render.Ago(n.Lag) + " behind"
+	case !n.Serves():
+		return n.Name + " accepts no messages (" + n.State() + ")"
+	case n.Disk.IsLow():
+		return "the disk of " + n.Name + " is " + describeLowDisk(n.Disk)
+	case n.Archive.Trouble != "":
+		return n.Name + " cannot write its archive"
+	}
+	return "the archive of " + n.Name + " " + archivetext.DescribeProblem(*n.Archive)
 }
 
 // describeFailingServices returns the failures that degrade the cluster but leave its nodes healthy, or "".
