@@ -35,7 +35,7 @@ func TestSlashCommandIsDeliveredToBotThatOffersIt(t *testing.T) {
 	st.wantEvents(turn.BotCalled)
 	e := st.last.Events[0]
 	if e.Identity != alice || e.To != bob || e.Place != room.Lobby || e.Key != "remind" || e.Text != "5m tea" || e.Nick != "alice" || e.ToNick != "bob" {
-		t.Errorf("%+v", e)
+		t.Errorf("the event is %+v, want alice's remind command for bob in the lobby", e)
 	}
 	if kept := st.s.History().Last(room.Lobby, 9); len(kept) > 0 {
 		t.Errorf("%+v is in the history", kept)
@@ -92,7 +92,7 @@ func TestBotCannotClearBotFlagSetByOperator(t *testing.T) {
 	st.wantRefused(inc, SetBot{b, token, false, nil}, NotOperator)
 	st.mustApply(inc, SetBot{b, token, true, botCommands("poll")})
 	if got, _ := cloneViaSnapshot(t, st.s).Bots().Get(bob); !got.Marked || len(got.Commands) != 1 {
-		t.Fatalf("%+v", got)
+		t.Fatalf("the restored bot is %+v, want it marked and with one command", got)
 	}
 	st.mustApply(inc, MarkBot{bob, false, alice})
 	if _, got := st.s.Bots().Get(bob); got {

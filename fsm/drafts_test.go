@@ -34,7 +34,7 @@ func TestDraftIsRetainedUntilRestored(t *testing.T) {
 	st.mustApply(b, TakeDraft{s, token, kept.Kept})
 	st.wantRefused(b, TakeDraft{s, token, kept.Kept}, NotThere)
 	if len(st.last.Events) > 0 {
-		t.Errorf("%+v", st.last.Events)
+		t.Errorf("the refusal emitted %+v, want no event", st.last.Events)
 	}
 }
 

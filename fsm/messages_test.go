@@ -102,7 +102,7 @@ func TestOnlyAuthorsCanEdit(t *testing.T) {
 	st.wantRefused(incB, st.newEditByBob(posted, "his"), NotAuthor) // even an operator cannot edit alice's message
 	st.mustApply(incB, st.newEditByBob(posted, ""))                 // an operator can delete the message
 	if e := st.last.Events[0]; e.Identity != alice || e.By != bob || e.Old != "bob" || e.Of != posted {
-		t.Fatalf("%+v", e)
+		t.Fatalf("the event is %+v, want the deletion of alice's message by bob", e)
 	}
 	direct := st.mustApply(incA, Post{Session: st.a, Token: st.tokA, To: "bob", Text: "alone"}).Event
 	place := room.Conversation(alice, bob)
@@ -138,12 +138,12 @@ func TestAmendEnforcesAgeAndLengthLimits(t *testing.T) {
 		st.mustApply(incA, st.newEditByAlice(first, "still"))
 		st.postAsAlice("one more")
 		if a := st.wantRefused(incA, st.newEditByAlice(first, "too late"), TooOld); a.Refusal.Limit != AmendOwn {
-			t.Fatalf("%+v", a.Refusal)
+			t.Fatalf("the refusal is %+v, want the limit %v", a.Refusal, AmendOwn)
 		}
 		st.setSetting(setting.LimitText, 100)
 		last := st.postAsAlice("last")
 		if a := st.wantRefused(incA, st.newEditByAlice(last, strings.Repeat("é", 101)), TooLong); a.Refusal.Limit != 100 {
-			t.Fatalf("%+v", a.Refusal)
+			t.Fatalf("the refusal is %+v, want the limit 100", a.Refusal)
 		}
 		st.setSetting(setting.LimitRoomMessages, AmendBack+10)
 		st.mustApply(incA, AddOperator{alice, "", ""})

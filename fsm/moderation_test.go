@@ -112,7 +112,7 @@ func TestLoginAddressesAreRecorded(t *testing.T) {
 	origins := st.s.Origins().OfUser(alice)
 	if got := fmt.Sprintln(origins.Addresses(), origins.Address(sessionID(upgradedIncA, 2)),
 		origins.Address(sessionID(upgradedIncA, 9))); got != "[192.0.2.2 192.0.2.3] 192.0.2.2 192.0.2.3\n" {
-		t.Error(got)
+		t.Errorf("the addresses are %q, want 192.0.2.2 and 192.0.2.3", got)
 	}
 }
 

@@ -186,7 +186,7 @@ func TestUserRemovedFromRoomWhileOfflineIsNotifiedOnce(t *testing.T) {
 		kick(name)
 	}
 	if p, _ := c.s.Users().Get(bob); len(p.RemovalNotices) != users.MaxRemovalNotices || p.RemovalNotices[0].Place != "#m1" {
-		t.Fatalf("%+v", p.RemovalNotices)
+		t.Fatalf("the removal notices are %+v, want %d that begin with #m1", p.RemovalNotices, users.MaxRemovalNotices)
 	}
 	// Banning a user who is not in the room creates a notice only if the user was invited.
 	c.attach(again, bob, nick("bob"))

@@ -89,7 +89,7 @@ func checkCommandsScanFewRows(st *harness, inc id.Incarnation) {
 		if n := st.s.countScannedRows(func() {
 			out, err := st.s.Apply(st.index, 1, e)
 			if err != nil || out.Answers[0].Code != OK {
-				t.Fatalf("%T: %v, %+v", c, err, out.Answers)
+				t.Fatalf("Apply(%T) returned %v and the answers %+v, want OK", c, err, out.Answers)
 			}
 			st.s.Due()
 			st.s.NeedsTimestamps()

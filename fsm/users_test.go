@@ -28,7 +28,7 @@ func TestPreferencesAreSharedAcrossTerminals(t *testing.T) {
 	st.reloadFromSnapshot()
 	row := st.s.Profiles().OfUser(alice)
 	if row.Get(profile.Bell) != profile.Off || row.Get(profile.Zone) != "Europe/Berlin" || row.Get(profile.Joins) != profile.On {
-		t.Fatalf("%+v", row)
+		t.Fatalf("alice's preferences are %+v, want the bell off, Europe/Berlin and joins on", row)
 	}
 	st.mustApply(incB, SetOwn{b, tok, profile.Bell, ""})
 	st.mustApply(incB, SetOwn{b, tok, profile.Zone, ""})
@@ -174,7 +174,7 @@ func TestAwayStatusLastsUntilCleared(t *testing.T) {
 	st.mustApply(incB, SetAway{b, tok, false, ""})
 	st.wantEvents()
 	if got := st.wantRefused(incB, SetAway{b, tok, true, strings.Repeat("界", presence.MaxText+1)}, TooLong); got.Refusal.Limit != presence.MaxText {
-		t.Fatalf("%+v", got.Refusal)
+		t.Fatalf("the refusal is %+v, want the limit %d", got.Refusal, presence.MaxText)
 	}
 	st.mustApply(incB, SetAway{b, tok, true, strings.Repeat("界", presence.MaxText)})
 }

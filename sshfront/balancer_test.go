@@ -75,12 +75,12 @@ func TestConnectionsAwaitingProxyHeaderCountAsUnauthenticated(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := h.Srv.Counts(); n.Unproven != room || n.RefusedConnections != 5 {
-			t.Errorf("%+v", n)
+			t.Errorf("the counts are %+v, want %d unproven and 5 refused connections", n, room)
 		}
 		time.Sleep(sshfront.ProxyHeaderTimeout / 2) // virtual time
 		h.DialViaBalancer("192.0.2.1", "alice")
 		if n := h.Srv.Counts(); n.HandshakesEvicted != 1 {
-			t.Errorf("%+v", n)
+			t.Errorf("the counts are %+v, want one evicted handshake", n)
 		}
 		began := time.Now()
 		h.Must(h.Stop())

@@ -65,7 +65,7 @@ func TestStalledPipeSessionsDoNotBlockTerminalOnSameConnection(t *testing.T) {
 	alice.Type("still here\r")
 	bob.WaitForText("still here")
 	if n := h.Srv.Counts(); n.OverBudget != 0 || n.ClientBytes < (sshfront.MaxSessions-1)*sshWindow {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want the windows of the sessions charged, and no client over budget", n)
 	}
 	alice.Client.Close()
 	fakecluster.WaitUntil(t, "was the memory given back", func() bool { return h.Srv.Counts().ClientBytes == 0 })

@@ -83,7 +83,7 @@ func TestUnknownOutcomeOfSlashCommandIsReported(t *testing.T) {
 		}
 		if got := p.Err.String(); got != "It is not known whether your last command was done.\nNot sent: /names\n"+
 			"Your input was not read to its end, because n1 is stopping. The rest was not sent.\n" {
-			t.Errorf("%q", got)
+			t.Errorf("stderr is %q, want the unknown outcome, the unsent line and the unread input reported", got)
 		}
 		w.ResumeCommits()
 	})
@@ -260,12 +260,12 @@ func TestAdminCommandRequiresOperator(t *testing.T) {
 	})
 	status, out, stderr := h.Exec("alice", "admin nick list")
 	if status != 1 || out != "" || !strings.HasPrefix(stderr, "moniker: admin needs an operator's key.\n  your key   "+string(testkey.ID("alice"))) {
-		t.Errorf("%d %q %q", status, out, stderr)
+		t.Errorf("status %d, stdout %q, stderr %q, want status 1 and a refusal that names the key", status, out, stderr)
 	}
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	status, out, stderr = h.Exec("alice", `admin nick show "a b"`)
 	if want := fmt.Sprintf(`["nick" "show" "a b"] by %s from 127.0.0.1, 0 cells: `, testkey.ID("alice")); status != 3 || out != want || stderr != "hint" {
-		t.Errorf("%d %q %q", status, out, stderr)
+		t.Errorf("status %d, stdout %q, stderr %q, want 3, %q and the hint", status, out, stderr, want)
 	}
 	if names := w.NickStatus("x"); names.State != lease.Free {
 		t.Errorf("admin claimed a name: %+v", names)
@@ -329,7 +329,7 @@ func TestWhoCommandAlignsWideNicknames(t *testing.T) {
 	h.LogInToLobby("bob")
 	_, out, _ := h.Exec("carol", "who")
 	if want := "NAME  SINCE (UTC)  NODES  AWAY\nbob   10:30:00     n1     -\n小红  10:30:00     n1     -\n"; out != want {
-		t.Errorf("%s", out)
+		t.Errorf("the output is\n%s\nwant\n%s", out, want)
 	}
 }
 
@@ -351,10 +351,10 @@ func TestWhoCommandListsUsersAsTableOrJSON(t *testing.T) {
 	}
 	if r := rows[0]; r.Nick != "alice" || r.Owner != testkey.ID("alice") || r.Sessions[0].Node != "n2" ||
 		r.Sessions[0].Since != record.Time(fake.Born().UnixMicro()) || r.Away != nil {
-		t.Errorf("%+v", r)
+		t.Errorf("the first row is %+v, want alice on n2, not away", r)
 	}
 	if r := rows[1]; r.Away == nil || *r.Away != 0 {
-		t.Errorf("%+v", r)
+		t.Errorf("the second row is %+v, want a user who has just gone away", r)
 	}
 }
 

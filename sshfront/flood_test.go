@@ -162,7 +162,7 @@ func TestRefusalIsSentBeforeKeyExchange(t *testing.T) {
 	})
 	fakecluster.WaitUntil(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
 	if n := h.Srv.Counts(); n.RefusedConnections < 2 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want at least 2 refused connections", n)
 	}
 	alice.Client.Close()
 	fakecluster.WaitUntil(t, "let in again", func() bool {

@@ -52,7 +52,7 @@ func TestConnectionFloodDoesNotEvictUserWhoIsTypingPassphrase(t *testing.T) {
 		return h.Srv.Counts().HandshakesEvicted > 1000 && time.Since(began) > 3*time.Second
 	})
 	if n := h.Srv.Counts(); n.Unproven > maxUnauthenticated {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want at most %d unproven connections", n, maxUnauthenticated)
 	}
 	if took, err := measureLoginTime(h, "192.0.2.7", "bob"); err != nil || took > maxLoginTime() {
 		t.Errorf("a login took %v: %v", took, err)

@@ -53,7 +53,7 @@ func TestClientThatReadsOneBytePerSecondIsDropped(t *testing.T) {
 	s.waitForHostileDisconnect()
 	s.assertDropLogged("connection given up", "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedStuck+n.EvictedSilent != 1 || n.Evicted != 1 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want one client evicted as stuck or silent", n)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
 	s.waitForHostileDisconnect()
 	s.assertDropLogged("connection given up", "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedSilent+n.EvictedStuck != 1 || n.Evicted != 1 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want one client evicted as stuck or silent", n)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 	s.waitForHostileDisconnect()
 	s.assertDropLogged(`why="new keys were asked for too often"`, "who=")
 	if n := s.Srv.Counts(); n.EvictedRekeys != 1 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want one client evicted for its key exchanges", n)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestChannelWithoutSessionIsClosed(t *testing.T) {
 	<-asking
 	s.assertDropLogged(`why="no session was asked for"`, "who="+string(testkey.ID("mallory")))
 	if n := s.Srv.Counts(); n.EvictedIdle != 1 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want one client evicted as idle", n)
 	}
 }
 
@@ -193,7 +193,7 @@ func TestAbortedHandshakesLeakNoResources(t *testing.T) {
 		return n.Unproven == 0 && n.Accepted+n.RefusedConnections >= before+1200
 	})
 	if n := s.Srv.Counts(); n.Evicted != 0 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want no eviction", n)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
 	flood.Wait()
 	s.assertDropLogged(`why="too much was asked for"`, "who=mallory")
 	if n := s.Srv.Counts(); n.EvictedFloods != 1 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want one client evicted for a flood", n)
 	}
 }
 

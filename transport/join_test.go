@@ -278,7 +278,7 @@ func TestJoinReportsUnreachableNodeAndBadInput(t *testing.T) {
 		_, _, err := Join(t.Context(), w.net.Host("j"), "nowhere:1", d.token, newKey(t, 1), nil)
 		var op *net.OpError
 		if !errors.As(err, &op) || !strings.Contains(err.Error(), "that a node is running there") {
-			t.Errorf("got %v", err)
+			t.Errorf("the error is %v, want a network error that asks whether a node is running", err)
 		}
 		if _, _, err := Join(t.Context(), w.net.Host("j"), "b:1", d.token, newKey(t, 1), make([]byte, maxJoinRequest+1)); err == nil {
 			t.Error("a request over the limit was sent")

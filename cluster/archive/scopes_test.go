@@ -142,6 +142,6 @@ func TestErasingMiddleOfHistoryDoesNotRaiseLowWatermark(t *testing.T) {
 		archival.Erasure{Version: eventAt(20), After: eventAt(10), Through: eventAt(20)})
 	p, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 1})
 	if err != nil || len(p.Watermarks) != 1 || p.Watermarks[0].Through != eventAt(5) {
-		t.Errorf("got %v, %v", p.Watermarks, err)
+		t.Errorf("Select returned the watermarks %v and %v, want one through entry 5", p.Watermarks, err)
 	}
 }

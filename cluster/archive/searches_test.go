@@ -42,7 +42,7 @@ func TestSearchesLeaveConnectionFreeForHistoryQueries(t *testing.T) {
 		}
 		synctest.Wait()
 		if p, err := db.Select(ctx, archival.Query{Everywhere: true, Limit: 1}); err != nil || len(p.Rows) != 1 {
-			t.Errorf("%+v, %v", p, err)
+			t.Errorf("Select = %+v, %v, want one row", p, err)
 		}
 		cancel()
 		wg.Wait()
@@ -79,7 +79,7 @@ func TestExpensiveSearchesDoNotStarveCheapSearch(t *testing.T) {
 		<-time.After(9 * time.Second)
 		// This search needs 100 ms. It would time out if the scheduler divided searchTimeout equally among all users.
 		if p, err := d.Select(ctx, slowSearch("ann", "zebrafish", time.Millisecond)); err != nil || len(p.Rows) != 1 {
-			t.Errorf("%+v, %v", p, err)
+			t.Errorf("Select = %+v, %v, want one row", p, err)
 		}
 		cancel()
 		crowd.Wait()

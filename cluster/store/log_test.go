@@ -56,7 +56,7 @@ func TestGetLogReturnsTermOfLastSnapshotEntry(t *testing.T) {
 	log := f.raftLog()
 	var l raft.Log
 	if err := log.GetLog(100, &l); err != nil || l.Index != 100 || l.Term != 1 {
-		t.Errorf("%+v, %v", l, err)
+		t.Errorf("GetLog(100) = %+v, %v, want index 100 in term 1", l, err)
 	}
 	if err := checkEntry(&l); err == nil {
 		t.Error("if it were ever applied nobody would notice")
@@ -68,7 +68,7 @@ func TestGetLogReturnsTermOfLastSnapshotEntry(t *testing.T) {
 	}
 	f.addEntries(90, 98, 1) // the log no longer begins right after the snapshot
 	if err := log.GetLog(100, &l); !errors.Is(err, raft.ErrLogNotFound) {
-		t.Errorf("%+v, %v", l, err)
+		t.Errorf("GetLog(100) = %+v, %v, want ErrLogNotFound", l, err)
 	}
 }
 

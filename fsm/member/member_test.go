@@ -13,7 +13,7 @@ func TestNodeNameIsReusableAfterRemoval(t *testing.T) {
 	tab := New()
 	tab.PutMember(&turn.Turn{}, Member{ID: "b", Name: "n1", Role: Voter}, turn.MemberAdded)
 	if m, ok := tab.Named("n1"); !ok || m.ID != "b" {
-		t.Fatalf("%+v", m)
+		t.Fatalf("Named(n1) = %+v, want the member b", m)
 	}
 	tab.PutMember(&turn.Turn{}, Member{ID: "b", Name: "n1", Role: Removed}, turn.MemberRemoved)
 	if _, ok := tab.Named("n1"); ok {

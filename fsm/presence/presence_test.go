@@ -19,7 +19,7 @@ func TestAwayMarkIsSetAndCleared(t *testing.T) {
 	tab.SetAway(newTurnAt(3, 50), "a", "lunch")
 	tab.SetAway(newTurnAt(4, 70), "a", "a meeting")
 	if m, ok := tab.Mark("a"); !ok || m != (AwayMark{"a", Since{70, 1070, 4}, "a meeting"}) {
-		t.Fatalf("%+v, %v", m, ok)
+		t.Fatalf("Mark = %+v, %v, want the away mark for a meeting", m, ok)
 	}
 	if !tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "a") || tab.ClearAway(newTurnAt(5, 80), "b") {
 		t.Fatal("she comes back once, and who was not away does not")

@@ -35,7 +35,7 @@ func TestConversationNameIsSymmetric(t *testing.T) {
 		a, b := id.Identity(who.Draw(t, "a")), id.Identity(who.Draw(t, "b"))
 		place := Conversation(a, b)
 		if place != Conversation(b, a) || Valid(place) || !ValidPartner(a) {
-			t.Fatalf("%q", place)
+			t.Fatalf("Conversation = %q, want the same place in both orders, which is no room name", place)
 		}
 		if x, y, ok := Partners(place); !ok || x != min(a, b) || y != max(a, b) {
 			t.Fatalf("%q is of %q and %q", place, x, y)

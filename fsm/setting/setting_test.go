@@ -56,7 +56,7 @@ func TestDefinitionsAreSortedAndHaveValidDefaults(t *testing.T) {
 	tab := newTableAtLatestLevel()
 	for _, d := range all {
 		if d.Default < d.Min || d.Default > d.Max || d.Min < 0 || d.Help == "" || d.Unit != Count && d.Unit != Span {
-			t.Errorf("%+v", d)
+			t.Errorf("the definition is %+v, want a default within bounds from 0 up, a help text and a known unit", d)
 		}
 		if got, ok := Define(d.Name); !ok || got != d {
 			t.Errorf("Define(%s) is %+v", d.Name, got)

@@ -22,7 +22,7 @@ func TestEventsAreNumberedWithinTheirEntry(t *testing.T) {
 			}
 		}
 		if e := tn.Events[2]; e.At != id.Time(index*10) || e.Wall != id.Wall(index) || e.ID.Sub != 3 {
-			t.Fatalf("%+v", e)
+			t.Fatalf("the third event is %+v, want the entry's times and the number 3", e)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func TestNextLogEntryDoesNotOverwriteEarlierEvents(t *testing.T) {
 	tn.Begin(2, 0, 0)
 	tn.Emit(Event{Key: "second"})
 	if given[0].Key != "first" || given[0].ID.Index != 1 {
-		t.Fatalf("%+v", given[0])
+		t.Fatalf("the event of the earlier turn has become %+v, want it unchanged", given[0])
 	}
 }
 

@@ -26,12 +26,12 @@ func TestValuesRoundTrip(t *testing.T) {
 		e.Uint(uint64(u16))
 		e.Raw([]byte{1, 2})
 		if e.Len() != len(e.Bytes()) || !bytes.HasPrefix(e.Bytes(), []byte("front")) {
-			t.Fatalf("%q", e.Bytes())
+			t.Fatalf("the encoder has %q, want the prefix kept and counted by Len", e.Bytes())
 		}
 		d := NewDecoder(e.Bytes()[5:])
 		if d.Uint() != u || d.Int() != i || d.Fixed64() != u || d.String(len(s)) != s || d.Bool() != b ||
 			string(d.Blob(len(s))) != s || d.Byte() != 7 || d.Uint32() != u32 || d.Uint16() != u16 || !bytes.Equal(d.Raw(2), []byte{1, 2}) {
-			t.Fatalf("%x", e.Bytes())
+			t.Fatalf("the bytes %x do not decode to the values that were encoded", e.Bytes())
 		}
 		if err := d.Done(); err != nil {
 			t.Fatal(err)

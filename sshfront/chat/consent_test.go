@@ -183,7 +183,7 @@ func TestErasingAccountNeedsItsCodeEvenFromPrograms(t *testing.T) {
 		a.Kind = client
 		text, question, err := a.EraseAccountPrompt()
 		if err != nil || !strings.HasSuffix(text, question) {
-			t.Fatalf("%q, %v", text, err)
+			t.Fatalf("EraseAccountPrompt = %q, %v, want a text that ends with %q", text, err, question)
 		}
 		code := strings.TrimPrefix(question, "/forget ")
 		wantRefusal(t, errorOf(a.EraseAccount(code)), "Nothing was erased")

@@ -79,7 +79,7 @@ func TestSendWithPTYRequiresTextArgument(t *testing.T) {
 	h.Must(p.Session.RequestPty("xterm", 0, 0, nil))
 	h.Must(p.Session.Start("send lobby"))
 	if status, shown := p.WaitExit(), p.Out.String()+p.Err.String(); status != 2 || !strings.Contains(shown, "ssh -T") {
-		t.Errorf("%d %q", status, shown)
+		t.Errorf("status %d, output %q, want status 2 and a hint to ssh -T", status, shown)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestSendCommandWarnsIfGivenBothTextAndPipedInput(t *testing.T) {
 	w.ResumeCommits()
 	if status := p.WaitExit(); status != 0 || !strings.Contains(p.Err.String(), "what is piped in was not") ||
 		!slices.Equal(w.PostedTexts("#lobby"), []string{"Backup failed:"}) {
-		t.Errorf("%d %q %q", status, p.Err.String(), w.PostedTexts("#lobby"))
+		t.Errorf("status %d, stderr %q, posts %q, want status 0, a warning about the piped input, and only the argument posted", status, p.Err.String(), w.PostedTexts("#lobby"))
 	}
 }
 

@@ -45,7 +45,7 @@ func TestHistoryAndTailCommandsPrintMessages(t *testing.T) {
 	_, out, _ := h.Exec("bob", "history --json lobby")
 	all := fronttest.ParseJSONLines[record.Event](t, out)
 	if len(all) != 3 || all[0].Text != "one" || all[0].Owner != testkey.ID("alice") || all[0].Room != "#lobby" || !all[1].Emote {
-		t.Fatalf("%s", out)
+		t.Fatalf("the output is\n%s\nwant three events, with alice's message first and then an emote", out)
 	}
 	_, out, _ = h.Exec("bob", "tail --json lobby --after "+all[0].ID.String())
 	if later := fronttest.ParseJSONLines[record.Event](t, out); len(later) != 2 || later[0].ID != all[1].ID || later[1].Text != "two\nrows" {
@@ -168,7 +168,7 @@ func TestTailFollowStopsAfterKick(t *testing.T) {
 	w.Events.Mute(false)
 	w.Events.Wake()
 	if status := p.WaitExit(); status != 1 || p.Err.String() != "moniker: You may not read #ops any more.\n" {
-		t.Errorf("%d %q", status, p.Err.String())
+		t.Errorf("status %d, stderr %q, want status 1 and the loss of #ops", status, p.Err.String())
 	}
 	p.AssertNotShown("secret")
 }

@@ -40,11 +40,11 @@ func TestSendCommandPostsTextVerbatim(t *testing.T) {
 	status, out, _ := h.ExecWithInput("alice", "send --json @bob psst", "")
 	if e := fronttest.ParseJSONLines[record.Event](t, out); status != 0 || len(e) != 1 || e[0].To != "bob" ||
 		!e[0].Private || e[0].Text != "psst" || e[0].ID == (record.ID{}) {
-		t.Errorf("%d %s", status, out)
+		t.Errorf("status %d, output %s, want status 0 and one direct message to bob with an ID", status, out)
 	}
 	bob.WaitForText("[alice]  psst")
 	if status, _, err := h.ExecWithInput("alice", "send lobby", " \n"); status != 0 || !strings.Contains(err, "nothing was sent") {
-		t.Errorf("%d %q", status, err)
+		t.Errorf("send exited with %d and %q, want 0 and that nothing was sent", status, err)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestSendCommandDoesNotAnnounceLoginOrLogout(t *testing.T) {
 	bob.WaitForText("#ops bob> ")
 	for n := range 5 {
 		if status, _, err := h.ExecWithInput("ci", "send ops", fmt.Sprint("build ", n)); status != 0 {
-			t.Fatalf("%d %q", status, err)
+			t.Fatalf("send exited with %d and %q, want 0", status, err)
 		}
 	}
 	w.AdvanceAndRenew(11 * id.Minute) // the nickname expires
@@ -119,7 +119,7 @@ func TestSendCommandDoesNotAnnounceLoginOrLogout(t *testing.T) {
 	}
 	before := len(bob.Out.String())
 	if status, _, err := h.ExecWithInput("bob", "send ops from a script", ""); status != 0 {
-		t.Fatalf("%d %q", status, err)
+		t.Fatalf("send exited with %d and %q, want 0", status, err)
 	}
 	bob.WaitForText("from a script")
 	if s := bob.Out.String()[before:]; strings.Contains(s, "terminal") || strings.Contains(s, "joined") || departureOrLogin.MatchString(s) {
@@ -181,7 +181,7 @@ func TestLargeFileArrivesCompleteDespiteLostResponses(t *testing.T) {
 		fmt.Fprintf(&file, "%08d %s\n", n, strings.Repeat("0123456789", 20))
 	}
 	if status, _, err := h.ExecWithInput("alice", "send lobby", file.String()); status != 0 {
-		t.Fatalf("%d %s", status, err)
+		t.Fatalf("send exited with %d and %q, want 0", status, err)
 	}
 	all := w.PostedTexts("#lobby")
 	if got := strings.Join(all, "\n") + "\n"; got != file.String() {
@@ -196,11 +196,11 @@ func TestRetriedSendResumesInterruptedFile(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	lines := strings.Repeat(strings.Repeat("x", 3000)+"\n", 30)
 	if status, _, err := h.ExecWithInput("alice", "send --id a lobby", lines[:3001*20]); status != 0 {
-		t.Fatalf("%d %s", status, err)
+		t.Fatalf("send exited with %d and %q, want 0", status, err)
 	}
 	for range 2 {
 		if status, _, err := h.ExecWithInput("alice", "send --id a lobby", lines); status != 0 {
-			t.Fatalf("%d %s", status, err)
+			t.Fatalf("send exited with %d and %q, want 0", status, err)
 		}
 	}
 	if n := len(w.PostedTexts("#lobby")); n != 30 {

@@ -12,7 +12,7 @@ func TestNickCommandClaimsNickname(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.run("alice", "/nick Carla"); got.ClaimNick == nil || got.ClaimNick.Display != "Carla" || got.ClaimNick.Key != "carla" {
-		t.Errorf("%+v", got)
+		t.Errorf("/nick Carla = %+v, want a claim of Carla under the key carla", got)
 	}
 	for _, line := range []string{"/nick", "/nick a b", "/nick root", "/nick " + strings.Repeat("x", 25)} {
 		if got := w.run("alice", line); got.ClaimNick != nil || !got.Refused || got.Answer == "" {
@@ -25,7 +25,7 @@ func TestQuitEndsSession(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.run("alice", "/QUIT"); !got.Quit {
-		t.Errorf("%+v", got)
+		t.Errorf("/QUIT = %+v, want it to quit", got)
 	}
 }
 

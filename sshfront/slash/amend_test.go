@@ -68,7 +68,7 @@ func TestReactCommandRefusesConfusableNick(t *testing.T) {
 	w.post("carol", "#lobby", "hi")
 	w.wantAnswer("alice", "/react caroI +1", "No user has the nickname caroI, but carol looks like it.")
 	if out := w.run("alice", "/react @CAROL +1"); out.Refused {
-		t.Errorf("%+v", out)
+		t.Errorf("/react = %+v, want no refusal", out)
 	}
 }
 

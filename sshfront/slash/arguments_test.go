@@ -245,10 +245,10 @@ func TestUserIsWarnedThatQuitOrPartMessageIsNotSent(t *testing.T) {
 	w := newBusyRoom(t)
 	const note = "Your parting words were not sent, because moniker shows none: see you"
 	if out := w.run("alice", "/quit see you"); !out.Quit || out.Answer != note {
-		t.Errorf("%+v", out)
+		t.Errorf("/quit = %+v, want it to quit with %q", out, note)
 	}
 	if got := w.runAndGetReply("alice", "/part #crew see you"); got != note {
-		t.Errorf("%q", got)
+		t.Errorf("/part = %q, want %q", got, note)
 	}
 	for _, pasted := range []string{"/quit\nand more", "/part\nand more"} {
 		if Parse(pasted).Command {

@@ -34,12 +34,12 @@ func TestAwayTextIsBounded(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.run("alice", "/away "+chineseText(121)); got.Answer != "A reason can have at most 120 characters. Yours has 121." || !got.Refused {
-		t.Errorf("%+v", got)
+		t.Errorf("/away = %+v, want 121 characters refused", got)
 	}
 	if _, a := w.runAndApply("alice", "/away "+chineseText(120)); a.Code != fsm.OK {
 		t.Errorf("answered %d", a.Code)
 	}
 	if got := w.run("alice", "/away "+chineseText(120)).Answer; !strings.HasPrefix(got, "You are away: 界") {
-		t.Errorf("%q", got)
+		t.Errorf("/away = %q, want 120 characters accepted", got)
 	}
 }

@@ -209,7 +209,7 @@ func TestSlashOpReportsThatSoleOperatorHasLeft(t *testing.T) {
 	w.mustRunAndApply("alice", "/mute troll")
 	w.mustRunAndApply("alice", "/part")
 	if got := w.run("troll", "/op").Answer; !strings.Contains(got, "no moderator until alice comes back") {
-		t.Error(got)
+		t.Errorf("/op = %q, want no moderator until alice comes back", got)
 	}
 }
 
@@ -238,6 +238,6 @@ func TestPasteAfterBotCommandThatResemblesJoinIsRefused(t *testing.T) {
 	c := w.newCall("alice")
 	l := ParsePasted(c, "/coin #team\nsecret")
 	if got := l.Run(c); l.PostsOrEdits() || !got.Refused || !strings.Contains(got.Answer, "on its own") {
-		t.Errorf("got %+v", got)
+		t.Errorf("Run = %+v, want a refusal that asks for the command on its own", got)
 	}
 }

@@ -18,7 +18,7 @@ func TestClusterCommandCountsUsersNotSessions(t *testing.T) {
 	w.call = Call{Node: "n1", Leader: "n1"}
 	want := "n1  leader, you are here, 2 users       n2  up, 1 user\n2 of 2 voters up, 2 needed"
 	if got := w.run("alice", "/cluster").Answer; got != want {
-		t.Errorf("%q", got)
+		t.Errorf("/cluster = %q, want %q", got, want)
 	}
 }
 
@@ -33,7 +33,7 @@ func TestClusterCommandApproximatesUserCountIfThereAreManySessions(t *testing.T)
 	c := w.newCall("alice")
 	c.Width = 0
 	if got := Parse("/cluster").Run(c).Answer; got != want {
-		t.Errorf("%q", got)
+		t.Errorf("/cluster = %q, want %q", got, want)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestNonVotersDoNotCountForQuorum(t *testing.T) {
 	w.call = Call{Node: "n1", Leader: "n1"}
 	got := w.run("alice", "/cluster").Answer
 	if !strings.Contains(got, "n2  up, non-voter, 0 users") || !strings.Contains(got, "1 of 1 voters up, 1 needed") {
-		t.Errorf("%q", got)
+		t.Errorf("/cluster = %q, want n2 as a non-voter that the majority does not count", got)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestLocalNodeIsShownAsUpDespiteOverdueRenewal(t *testing.T) {
 	w.call = Call{Node: "n1", Leader: "n2"}
 	got := w.run("alice", "/cluster").Answer
 	if !strings.HasPrefix(got, "n1  up, you are here, 1 user            n2  leader, last heard 5 s ago\n") {
-		t.Errorf("%q", got)
+		t.Errorf("/cluster = %q, want n1 as this node, and n2 as the leader heard 5 s ago", got)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestNoArgCommandsRefuseArguments(t *testing.T) {
 		for _, args := range []string{" now", "  a b"} {
 			got := w.run("alice", "/"+cmd.Name+args)
 			if !got.Refused || got.Quit || got.Command != nil || !strings.HasPrefix(got.Answer, "/"+cmd.Name+" takes no arguments.\n/"+cmd.Name+"   ") {
-				t.Errorf("/%s%s: %+v", cmd.Name, args, got)
+				t.Errorf("/%s%s = %+v, want a refusal with the usage", cmd.Name, args, got)
 			}
 		}
 		if got := w.run("alice", "/"+cmd.Name+"  "); got.Refused && got.Answer != "Nothing is unread." {
@@ -36,7 +36,7 @@ func TestRepliesAreMarkedStaleWhenNodeHasNoQuorum(t *testing.T) {
 	}
 	w.disconnect("alice")
 	if got := w.run("alice", "/names").Answer; got != "n1 has no majority for 7 s. What n1 knew before:\n#lobby, 0: nobody is connected." {
-		t.Errorf("%q", got)
+		t.Errorf("/names = %q, want the lost majority reported before the list", got)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestPastedTextIsCommandOnlyIfItResemblesKnownCommand(t *testing.T) {
 		}
 	}
 	if l := Parse("//msg bob\nx"); l.Command || l.Text != "/msg bob\nx" {
-		t.Errorf("%+v", l)
+		t.Errorf("Parse = %+v, want a message that begins with one slash", l)
 	}
 }
 

@@ -64,21 +64,21 @@ func TestCompletionPrefersSameRoom(t *testing.T) {
 	w.users["me"].place = "#ops"
 	w.post("anna", "#lobby", "hi")
 	if got := w.complete("me", "an"); got != "anton: |ann: |anna: |antje: " {
-		t.Errorf("%q", got)
+		t.Errorf("the completions are %q, want anton, ann, anna and antje", got)
 	}
 	w.join("antje", "#ops")
 	w.post("antje", "#ops", "bye")
 	w.runAndApply("antje", "/part #ops") // antje posted in #ops but is no longer a member
 	if got := w.complete("me", "an"); got != "anton: |ann: |anna: |antje: " {
-		t.Errorf("%q", got)
+		t.Errorf("the completions are %q, want anton, ann, anna and antje", got)
 	}
 	w.runAndApply("me", "/part #lobby")
 	if got := w.complete("me", "an"); got != "anton: " { // the user shares no room with the others
-		t.Errorf("%q", got)
+		t.Errorf("the completions are %q, want only anton", got)
 	}
 	w.sendDirectMessage("antje", "me", "hello")
 	if got := w.complete("me", "/msg an"); got != "anton |antje " {
-		t.Errorf("%q", got)
+		t.Errorf("the completions are %q, want anton and antje", got)
 	}
 }
 
@@ -98,6 +98,6 @@ func TestCompletionIsBounded(t *testing.T) {
 		}
 	}
 	if got := w.complete("me", "p"); !strings.HasPrefix(got, "p249: |p248: ") {
-		t.Errorf("%q", got)
+		t.Errorf("the completions are %q, want p249 and p248 first", got)
 	}
 }

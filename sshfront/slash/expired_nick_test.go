@@ -42,7 +42,7 @@ func TestErrorForExpiredNickSaysWhenOwnerLeft(t *testing.T) {
 	}
 	c.Place, c.PartnerNick = listConversations(w.State, c.Who)[0], "dave"
 	if out := postText(c, "hi", false); !out.Refused || out.Answer != want || !strings.HasSuffix(Alone(c), want) {
-		t.Errorf("%+v, %q", out, Alone(c))
+		t.Errorf("the post is %+v and Alone = %q, want a refusal and %q in both", out, Alone(c), want)
 	}
 
 	w.connectWithIdentity("DAVE", identityOf("mallory"), 1)
@@ -69,7 +69,7 @@ func TestErrorForExpiredNickDoesNotSuggestReadOnlyRoom(t *testing.T) {
 	w.mustApplyAsUser("dave", fsm.SetReadOnly{Room: "#dev", On: true}.By)
 	w.disconnectAndExpireNick("dave")
 	if got := w.run("alice", "/msg dave hi").Answer; !strings.HasSuffix(got, "mention dave in #lobby.") {
-		t.Error(got)
+		t.Errorf("/msg = %q, want the advice to mention dave in #lobby", got)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestFormerNickOwnerIsHiddenFromUnrelatedUser(t *testing.T) {
 	w.wantRefusal("eve", "/msg dave hi", "No user has the nickname dave. /names shows who is connected.")
 	w.wantRefusal("eve", "/whois dave", "No user has the nickname dave.")
 	if note := w.postAndGetNotice("eve", "dave: hi"); note != "" {
-		t.Error(note)
+		t.Errorf("the notice is %q, want none", note)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestWhoisShowsNoLastSeenTimeForReservedNick(t *testing.T) {
 	w := newDevRoom(t, "alice")
 	w.mustApply(w.incs[0], fsm.ReserveNick{Nick: mustParseNick(t, "new"), Owner: id.Identity("SHA256:new")})
 	if got := w.run("alice", "/whois new").Answer; !strings.HasPrefix(got, "new   not connected\n") {
-		t.Error(got)
+		t.Errorf("/whois = %q, want new not connected", got)
 	}
 }
 
@@ -114,6 +114,6 @@ func TestHelpReflectsAutoRegistrationSetting(t *testing.T) {
 	}
 	w.connect("alice", 1)
 	if got := w.runAndGetReply("alice", "/unregister"); !strings.Contains(got, "until your next login") {
-		t.Error(got)
+		t.Errorf("/unregister = %q, want it to last until the next login", got)
 	}
 }

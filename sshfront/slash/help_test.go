@@ -152,7 +152,7 @@ func TestHelpWrapsOnNarrowTerminal(t *testing.T) {
 	c := w.newCall("alice")
 	c.Width = 40
 	if got := Parse("/help me").Run(c).Answer; got != "/me TEXT\n  describe what you do: /me pours\n  coffee. At most 4,000 characters" {
-		t.Errorf("%q", got)
+		t.Errorf("/help me = %q, want the usage and the wrapped description", got)
 	}
 }
 
@@ -189,7 +189,7 @@ func TestIntendedCommandIsSuggestedForTypoOrSynonym(t *testing.T) {
 	} {
 		want := "/" + typed + " is not a command. Do you mean /" + want + "?"
 		if got := w.run("alice", "/"+typed+" bob"); got.Answer != want || !got.Refused {
-			t.Errorf("%q", got.Answer)
+			t.Errorf("/%s = %q, want the refusal %q", typed, got.Answer, want)
 		}
 	}
 }
@@ -255,7 +255,7 @@ func TestLongUnknownCommandIsShortened(t *testing.T) {
 		"/a/b c":                        "/a/b is not a command. /help lists the commands. To send it as a message, type two slashes: //a/b c",
 	} {
 		if got := w.run("alice", line).Answer; got != want {
-			t.Errorf("%q", got)
+			t.Errorf("%s = %q, want %q", line, got, want)
 		}
 	}
 }

@@ -36,14 +36,14 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	}
 	const unheard = "You ignore mallory and will not see an answer. /unignore mallory ends that."
 	if out, _ := w.runAndApply("alice", "/msg mallory why"); out.Note() != unheard {
-		t.Errorf("%q", out.Note())
+		t.Errorf("the note is %q, want %q", out.Note(), unheard)
 	}
 	w.runAndApply("alice", "/query mallory")
 	if got := Alone(w.newCall("alice")); got != "DM with mallory. "+unheard {
-		t.Errorf("%q", got)
+		t.Errorf("Alone = %q, want the partner and %q", got, unheard)
 	}
 	if got := postText(w.newCall("alice"), "and why", false).Note(); got != unheard {
-		t.Errorf("%q", got)
+		t.Errorf("the note is %q, want %q", got, unheard)
 	}
 	w.runAndApply("alice", "/query")
 	if got := w.run("alice", "/reply hello"); !got.Refused {
@@ -52,20 +52,20 @@ func TestIgnoredUserIsHiddenUnderAnyName(t *testing.T) {
 	// The user stays ignored after changing nickname, and after releasing the new nickname.
 	w.renameAndExpireOldNick("mallory", "innocent")
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
-		t.Errorf("%q", got)
+		t.Errorf("/ignore = %q, want only innocent listed", got)
 	}
 	w.releaseNick("mallory")
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore 1: innocent" {
 		t.Errorf("gone: %q", got)
 	}
 	if got := w.run("alice", "/unignore mallory"); !got.Refused {
-		t.Errorf("%+v", got)
+		t.Errorf("/unignore mallory = %+v, want a refusal", got)
 	}
 	if _, a := w.runAndApply("alice", "/unignore innocent"); a.Code != fsm.OK {
 		t.Errorf("answered %d", a.Code)
 	}
 	if got := w.run("alice", "/ignore").Answer; got != "You ignore nobody. To ignore a user: /ignore NAME" {
-		t.Errorf("%q", got)
+		t.Errorf("/ignore = %q, want nobody listed", got)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestSlashIgnoreRequiresExactNickAndEnforcesListLimit(t *testing.T) {
 		}
 	}
 	if got := Complete("/unignore ", "B", w.newCall("alice")); len(got) != 1 || got[0].Text != "bob" {
-		t.Errorf("%+v", got)
+		t.Errorf("Complete = %+v, want only bob", got)
 	}
 }
 

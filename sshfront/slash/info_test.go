@@ -22,7 +22,7 @@ func TestHistoryReturnsLastMessages(t *testing.T) {
 		}
 	}
 	if got := w.run("alice", "/history x"); !got.Refused {
-		t.Errorf("%+v", got)
+		t.Errorf("/history x = %+v, want a refusal", got)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestHistoryIncludesRoomAndDirectMessages(t *testing.T) {
 	ops := fsm.Position{Session: w.users["bob"].session.Number, Place: "#ops", At: id.Event{Index: w.Index, Sub: 1}}
 	w.mustApply(0, fsm.Renew{Incarnation: w.incs[0], Counter: 1, Reads: []fsm.Position{ops}})
 	if got := w.State.Rooms().Reads(identityOf("bob")); !slices.Contains(got, "#ops") {
-		t.Fatalf("%q", got)
+		t.Fatalf("bob has read positions in %q, want one in #ops", got)
 	}
 	for who, want := range map[string]string{"alice": "1 2 5 6", "bob": "1 2 4 5 6", "carol": "1 4 5"} {
 		if got := strings.Join(textsShown(w.run(who, "/history")), " "); got != want {
@@ -50,7 +50,7 @@ func TestHistoryIncludesRoomAndDirectMessages(t *testing.T) {
 		}
 	}
 	if got := strings.Join(textsShown(w.run("alice", "/history 2")), " "); got != "5 6" {
-		t.Errorf("%q", got)
+		t.Errorf("/history 2 shows %q, want 5 and 6", got)
 	}
 }
 
@@ -79,21 +79,21 @@ func TestHistoryInConversationShowsOnlyThatConversation(t *testing.T) {
 	w.connect("carol", 1)
 	w.runAndApply("alice", "/query bob")
 	if got := w.run("alice", "/history").Answer; got != "There are no messages in @bob yet." {
-		t.Errorf("%q", got)
+		t.Errorf("/history = %q, want no messages in @bob", got)
 	}
 	w.post("carol", "#lobby", "in the room")
 	w.sendDirectMessage("carol", "alice", "of another")
 	w.sendDirectMessage("bob", "alice", "one")
 	w.sendDirectMessage("alice", "bob", "two")
 	if got := strings.Join(textsShown(w.run("alice", "/history")), " "); got != "one two" {
-		t.Errorf("%q", got)
+		t.Errorf("/history shows %q, want one and two", got)
 	}
 	if got := w.run("alice", "/names").Answer; got != "DM with bob, who is connected." {
-		t.Errorf("%q", got)
+		t.Errorf("/names = %q, want bob connected", got)
 	}
 	w.disconnect("bob")
 	if got := w.run("alice", "/names").Answer; got != "DM with bob, who is offline and will see it at the next login." {
-		t.Errorf("%q", got)
+		t.Errorf("/names = %q, want bob offline", got)
 	}
 }
 

@@ -80,7 +80,7 @@ func TestKeyListWrapsOnNarrowTerminal(t *testing.T) {
 	c.Width = 60
 	want := string(identityOf("alice")) + "\n  first key; this one, on n1\n" + string(identityOf("phone")) + "\n  added 10:30; last used 10:30"
 	if got := Parse("/key").Run(c).Answer; got != want {
-		t.Errorf("%q", got)
+		t.Errorf("/key = %q, want %q", got, want)
 	}
 }
 

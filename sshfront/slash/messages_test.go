@@ -14,7 +14,7 @@ func TestMsgCommandProposesDirectMessage(t *testing.T) {
 	w.connect("bob", 1)
 	if got := w.proposedPostForCommand("alice", "/msg @Bob  hello  there"); got.To != "bob" ||
 		got.Owner != identityOf("bob") || got.Room != "" || got.Text != "hello  there" {
-		t.Errorf("%+v", got)
+		t.Errorf("/msg proposes %+v, want a direct message to bob that keeps its inner spaces", got)
 	}
 	for _, line := range []string{"/msg", "/msg : hi"} {
 		if got := w.run("alice", line); got.Command != nil || !got.Refused {
@@ -41,16 +41,16 @@ func TestMsgCommandReportsOfflineRecipient(t *testing.T) {
 	w.connect("bob", 1)
 	out, a := w.runAndApply("alice", "/msg bob hello")
 	if a.Code != fsm.OK || out.Note() != "" {
-		t.Errorf("%+v, %q", a, out.Note())
+		t.Errorf("/msg got %+v with the note %q, want OK and no note", a, out.Note())
 	}
 	w.disconnect("bob")
 	out, a = w.runAndApply("alice", "/msg BOB hello")
 	if got := out.Note(); a.Code != fsm.OK || got != "bob is offline and will see this at the next login." {
-		t.Errorf("%+v, %q", a, got)
+		t.Errorf("the answer is %+v with the note %q, want OK and that bob is offline", a, got)
 	}
 	w.connect("bob", 1) // bob reconnects before the cluster's response arrives
 	if got := out.Note(); got != "" {
-		t.Errorf("%q", got)
+		t.Errorf("the note is %q, want none", got)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestSlashMePostsEmote(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	if got := w.proposedPostForCommand("alice", "/me  pours\n coffee "); got.Room != "#lobby" || !got.Emote || got.Text != "pours\n coffee" {
-		t.Errorf("%+v", got)
+		t.Errorf("/me proposes %+v, want a trimmed emote in #lobby", got)
 	}
 }
 
@@ -107,19 +107,19 @@ func TestReplyGoesToLastDirectMessageSender(t *testing.T) {
 	}
 	w.sendDirectMessage("alice", "bob", "mine does not count")
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != "Nobody has sent you a direct message yet. To begin: /msg NAME TEXT" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply = %+v, want a refusal because there is no direct message", got)
 	}
 	w.sendDirectMessage("bob", "alice", "one")
 	w.sendDirectMessage("carol", "alice", "two")
 	w.sendDirectMessage("alice", "bob", "three")
 	if got := w.proposedPostForCommand("alice", "/reply I  know"); got.To != "carol" || got.Text != "I  know" || got.Room != "" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a direct message to carol that keeps its inner spaces", got)
 	}
 	w.sendDirectMessage("bob", "alice", "four")
 	w.disconnect("alice")
 	w.connect("alice", 2)
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "bob" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a message to bob", got)
 	}
 }
 
@@ -131,12 +131,12 @@ func TestReplyPrefersNickThatSenderUsed(t *testing.T) {
 	}
 	w.sendDirectMessage("bob", "alice", "one")
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "bob" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a message to bob", got)
 	}
 	w.releaseNick("bob")
 	w.disconnect("bo")
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "boris" { // the only nickname still in use
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a message to boris", got)
 	}
 }
 
@@ -149,21 +149,21 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	w.renameAndExpireOldNick("bob", "robert")
 	w.rename("carol", "bob")
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a message to robert", got)
 	}
 	w.disconnect("bob")
 	if n := w.State.Lease().Nick("robert"); n.State != lease.Grace {
-		t.Fatalf("%+v", n)
+		t.Fatalf("the nickname robert is %+v, want it in its grace period", n)
 	}
 	if got := w.proposedPostForCommand("alice", "/reply x"); got.To != "robert" {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply proposes %+v, want a message to robert", got)
 	}
 	w.connect("zoe", 1)
 	w.sendDirectMessage("zoe", "alice", "two")
 	w.releaseNick("zoe")
 	want := "zoe went offline at 2026-01-06 10:30 UTC and no longer has a nickname."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
-		t.Errorf("%+v", got)
+		t.Errorf("/reply = %+v, want the refusal %q", got, want)
 	}
 }
 
@@ -181,13 +181,13 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 	}
 	w.runAndApply("alice", "/query bob")
 	if p := w.proposedPostForText("alice", "hello"); p.Room != "" || p.To != "bob" || p.Owner != identityOf("bob") || p.Text != "hello" {
-		t.Errorf("%+v", p)
+		t.Errorf("the line proposes %+v, want a direct message to bob", p)
 	}
 	if p := w.proposedPostForCommand("alice", "/me waves"); p.To != "bob" || !p.Emote {
-		t.Errorf("%+v", p)
+		t.Errorf("/me proposes %+v, want an emote to bob", p)
 	}
 	if got := w.run("alice", "/query bob"); got.Answer != "You are already in the DM with bob. /query goes back to #ops." {
-		t.Errorf("%+v", got)
+		t.Errorf("/query bob = %+v, want to be told that the DM is already open", got)
 	}
 	for _, line := range []string{"/query", "/part"} {
 		if out := w.run("alice", line); out.Go != "#ops" || out.PartnerNick != "" || out.Command != nil {
@@ -195,7 +195,7 @@ func TestSlashQueryEntersAndLeavesConversation(t *testing.T) {
 		}
 	}
 	if out := w.run("alice", "/join lobby"); out.Go != "#lobby" || out.Command == nil {
-		t.Errorf("%+v", out)
+		t.Errorf("/join lobby = %+v, want a command and a switch to #lobby", out)
 	}
 	p := w.users["alice"]
 	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
@@ -217,10 +217,10 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	w.connect("mallory", 1)
 	w.rename("mallory", "bob")
 	if p := w.proposedPostForText("alice", "hello"); p.To != "robert" || p.Owner != identityOf("bob") {
-		t.Errorf("%+v", p)
+		t.Errorf("the line proposes %+v, want a message to bob as robert", p)
 	}
 	if out := postText(w.newCall("alice"), "x", false); out.PartnerNick != "robert" {
-		t.Errorf("%+v", out)
+		t.Errorf("the post is %+v, want the partner robert", out)
 	}
 	late := w.proposedPostForText("alice", "hello") // applied after bob has quit
 	w.releaseNick("bob")
@@ -228,7 +228,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 		t.Errorf("answered %d", a.Code)
 	}
 	if out := postText(w.newCall("alice"), "x", false); !out.Refused || out.Answer != "bob went offline at 2026-01-06 10:30 UTC and no longer has a nickname." {
-		t.Errorf("%+v", out)
+		t.Errorf("the post is %+v, want a refusal because bob has no nickname", out)
 	}
 }
 
@@ -247,7 +247,7 @@ func TestSlashQueryRequiresExactNick(t *testing.T) {
 		}
 	}
 	if got := w.run("alice", "/query"); !got.Refused || !strings.HasPrefix(got.Answer, "/query [NAME]") {
-		t.Errorf("%+v", got)
+		t.Errorf("/query = %+v, want a refusal with the usage", got)
 	}
 }
 
@@ -259,7 +259,7 @@ func TestNoCommandShowsInternalConversationID(t *testing.T) {
 	for _, cmd := range Commands() {
 		for _, args := range []string{"", " x", " #x", " 1"} {
 			if got := w.run("alice", "/"+cmd.Name+args).Answer; strings.Contains(got, "|SHA256") || strings.Contains(got, "@SHA256") {
-				t.Errorf("/%s%s: %s", cmd.Name, args, got)
+				t.Errorf("/%s%s shows the internal name of a DM: %s", cmd.Name, args, got)
 			}
 		}
 	}

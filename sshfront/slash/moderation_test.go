@@ -34,7 +34,7 @@ func TestPrivateRoomIsHidden(t *testing.T) {
 		t.Errorf("carol is offered %q", got)
 	}
 	if out, a := w.runAndApply("carol", "/join 0ps"); a.Code != fsm.Alike || a.Refusal.Room != "" { // the refusal does not name the private room
-		t.Errorf("%q, %+v", out.Answer, a)
+		t.Errorf("/join = %q, %+v, want a look-alike refused without the room's name", out.Answer, a)
 	}
 	if _, a := w.runAndApply("carol", "/join ops"); a.Code != fsm.Uninvited {
 		t.Errorf("carol enters: %v", a.Code)
@@ -54,7 +54,7 @@ func TestKickWithdrawsInvitation(t *testing.T) {
 	w.wantAnswer("alice", "/kick carol", "carol is not in #ops.")
 	w.mustRunAndApply("alice", "/invite carol")
 	if out, a := w.runAndApply("alice", "/kick carol"); a.Code != fsm.OK || out.Note() != "carol is no longer invited to #ops." {
-		t.Errorf("%+v, %v", out, a.Code)
+		t.Errorf("/kick = %+v, %v, want OK and the invitation withdrawn", out, a.Code)
 	}
 	if _, a := w.runAndApply("carol", "/join ops"); a.Code != fsm.Uninvited {
 		t.Errorf("carol enters: %v", a.Code)
@@ -67,7 +67,7 @@ func TestBansCommandListsClusterWideMutes(t *testing.T) {
 	w.mustApply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(identityOf("carol"))}) // carol is not in #ops
 	want := "NAME  STATE               LEFT      BY  REASON\nbob   muted in all rooms  for good      noise"
 	if got := w.run("alice", "/bans").Answer; got != want {
-		t.Errorf("%q", got)
+		t.Errorf("/bans = %q, want %q", got, want)
 	}
 	w.wantAnswer("alice", "/unmute Bob", "bob is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove bob")
 	w.wantAnswer("alice", "/unban bob", "bob is not banned from #ops. /bans lists who is.")
@@ -158,11 +158,11 @@ func TestMuteCommandReportsReplacingExistingMute(t *testing.T) {
 	w.mustRunAndApply("alice", "/mute bob 1h too loud")
 	out, _ := w.runAndApply("alice", "/mute bob")
 	if got := out.Note(); got != "bob is muted in #ops without an end. This replaces the mute by alice for 1 h more: too loud." {
-		t.Errorf("%q", got)
+		t.Errorf("the note is %q, want an endless mute that replaces the timed one", got)
 	}
 	out, _ = w.runAndApply("alice", "/mute bob 5m")
 	if got := out.Note(); got != "bob is muted in #ops for 5 min. This replaces the mute without an end by alice." {
-		t.Errorf("%q", got)
+		t.Errorf("the note is %q, want a timed mute that replaces the endless one", got)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestInviteResolvesNickToCurrentOwner(t *testing.T) {
 	w, _, lena := newRoomWithReclaimedNick(t)
 	out, a := w.runAndApply("alice", "/invite lena")
 	if a.Code != fsm.OK || out.Note() != "lena is invited to #crew." {
-		t.Fatalf("%+v, %v", out, a.Code)
+		t.Fatalf("/invite = %+v, %v, want OK and lena invited", out, a.Code)
 	}
 	w.mustRunAndApply("lena", "/join crew")
 	if !w.State.Rooms().In("#crew", lena) {
@@ -211,7 +211,7 @@ func TestMemberWithoutNickIsAddressedByFingerprint(t *testing.T) {
 	w.wantAnswer("alice", "/kick lena", "lena is not in #crew."+note)
 	w.wantAnswer("alice", "/op lena", "lena is not in #crew."+note)
 	if out, a := w.runAndApply("alice", "/ban lena"); a.Code != fsm.OK || out.Note() != "lena is banned from #crew without an end."+note {
-		t.Errorf("%+v, %v", out, a.Code)
+		t.Errorf("/ban = %+v, %v, want OK and a note that ends with %q", out, a.Code, note)
 	}
 	if _, banned := w.State.ApplicableBan("#crew", ban.Out, lena); !banned {
 		t.Error("lena is not banned")

@@ -61,10 +61,10 @@ func TestFullWidthArgumentsAreNormalizedExceptInFreeText(t *testing.T) {
 		}
 	}
 	if out, a := w.runAndApply("alice", "/join ＃运维"); a.Code != fsm.OK || out.Go != "#运维" {
-		t.Errorf("%+v", out)
+		t.Errorf("/join = %+v, want a switch to #运维", out)
 	}
 	if out := w.run("alice", "/topic　１２！"); out.Command == nil || commandText(out.Command(id.Session{}, 0)) != "１２！" {
-		t.Errorf("%+v", out)
+		t.Errorf("/topic = %+v, want a command that keeps the full-width text", out)
 	}
 	if _, a := w.runAndApply("alice", "/set ｂｅｌｌ　ｏｆｆ"); a.Code != fsm.OK {
 		t.Errorf("set: %v", a.Code)

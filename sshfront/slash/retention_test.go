@@ -72,7 +72,7 @@ func TestSlashForgetListsRoomsThatWouldBeErased(t *testing.T) {
 	w.mustRunAndApply("alice", "/join #attic")
 	w.mustRunAndApply("alice", "/keep 1y")
 	if out := w.run("alice", "/forget"); !strings.Contains(out.Answer, "You are the last member of #attic, so") {
-		t.Errorf("got %+v", out)
+		t.Errorf("/forget = %+v, want a warning about the last member of #attic", out)
 	}
 }
 
@@ -120,6 +120,6 @@ func TestRoomThatKeepsNothingSaysThatMentionsAreDelivered(t *testing.T) {
 	w := newRetentionCluster(t)
 	w.mustRunAndApply("alice", "/keep nothing")
 	if got := w.run("bob", "/keep").Answer; !strings.Contains(got, "online members whom they mention") {
-		t.Errorf("got %q", got)
+		t.Errorf("/keep = %q, want it to say that mentions reach online members", got)
 	}
 }

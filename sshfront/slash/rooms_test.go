@@ -16,15 +16,15 @@ func TestJoinAndPartCommandsSwitchRooms(t *testing.T) {
 	session := id.Session{Incarnation: w.incs[0], Number: 1}
 	got := w.run("carol", "/join DEV")
 	if got.Go != "#dev" || got.Command(session, 7) != (fsm.Join{Session: session, Token: 7, Room: "#dev", Skeletons: [2]string{"dev", "dev"}}) {
-		t.Errorf("%+v", got)
+		t.Errorf("/join DEV = %+v, want a Join and a switch to #dev", got)
 	}
 	got = w.run("alice", "/part")
 	if got.Go != "#lobby" || got.Command(session, 7) != (fsm.PartSafely{Session: session, Token: 7, Room: "#ops"}) {
-		t.Errorf("%+v", got)
+		t.Errorf("/part = %+v, want a PartSafely of #ops and a switch to #lobby", got)
 	}
 	got = w.run("alice", "/part lobby")
 	if got.Go != "" || got.Command == nil {
-		t.Errorf("%+v", got)
+		t.Errorf("/part lobby = %+v, want a command and no switch", got)
 	}
 	got = w.run("alice", "/join #ops")
 	if got.Refused || got.Command != nil {
@@ -46,7 +46,7 @@ func TestUserRemovedFromCurrentRoomCanStillJoinAndPart(t *testing.T) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 	if got := w.run("alice", "/join #ops"); got.Answer != "You are already in #ops. /part leaves it." {
-		t.Errorf("%+v", got)
+		t.Errorf("/join #ops = %+v, want to be told that this is the current room", got)
 	}
 	p.place = "#dev"
 	if got, a := w.runAndApply("alice", "/part"); got.Refused || a.Code != fsm.OK || p.place != "#lobby" || got.Note() != "You were no longer in #dev." {
@@ -59,7 +59,7 @@ func TestUserRemovedFromCurrentRoomCanStillJoinAndPart(t *testing.T) {
 	}
 	w.mustApply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#ops"})
 	if got := w.run("alice", "/part #dev"); got.Answer != "You are not in #dev, and in no other room. To enter one: /join #ROOM" {
-		t.Errorf("%+v", got)
+		t.Errorf("/part #dev = %+v, want to be told that the user is in no room", got)
 	}
 	if got, a := w.runAndApply("alice", "/part"); a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
@@ -87,10 +87,10 @@ func TestPartCommandReportsClosingOfEmptyRoom(t *testing.T) {
 	w.mustApplyAsUser("alice", fsm.RoomRetain{Room: "#ops", Retention: id.Day}.By)
 	part("alice", "/part #ops", "Nobody was left in #ops, so it was deleted with its messages.")
 	if got := w.run("alice", "/part #ops"); got.Answer != "You are not in #ops. You are in #lobby." {
-		t.Errorf("%+v", got)
+		t.Errorf("/part #ops = %+v, want to be told that the user is only in #lobby", got)
 	}
 	if got := w.run("alice", "/part"); got.Answer != "#lobby is your only room. To go to another one: /join #ROOM. To leave moniker: /quit" {
-		t.Errorf("%+v", got)
+		t.Errorf("/part = %+v, want to be told that #lobby is the only room", got)
 	}
 }
 
@@ -102,20 +102,20 @@ func TestJoinReportsWhichLimitWasReached(t *testing.T) {
 	w.setSetting(setting.LimitRooms, 1)
 	want := "You are in 1 room, which is the limit. To leave one: /part #ROOM"
 	if got := w.run("alice", "/join ops"); got.Answer != want {
-		t.Errorf("%+v", got)
+		t.Errorf("/join ops = %+v, want %q", got, want)
 	}
 	w.setSetting(setting.LimitRooms, 5)
 	w.setSetting(setting.LimitAllRooms, 2)
 	want = "#dev does not exist and cannot be created: the cluster has 2 rooms, which is the limit. /rooms lists them."
 	if got := w.run("alice", "/join dev"); got.Answer != want {
-		t.Errorf("%+v", got)
+		t.Errorf("/join dev = %+v, want %q", got, want)
 	}
 	if got := w.run("alice", "/join ops"); got.Go != "#ops" {
-		t.Errorf("%+v", got)
+		t.Errorf("/join ops = %+v, want a switch to #ops", got)
 	}
 	w.setSetting(setting.LimitRooms, 1)
 	if got := w.run("bob", "/join ops"); got.Go != "#ops" { // bob is already a member
-		t.Errorf("%+v", got)
+		t.Errorf("/join ops = %+v, want a switch to #ops", got)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestInviteAcceptsRoomArgument(t *testing.T) {
 	w.join("alice", "#ops")
 	w.mustRunAndApply("alice", "/invite @carol #deploy")
 	if got := InvitationsIn(lang.English, w.State, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
-		t.Errorf("%q", got)
+		t.Errorf("InvitationsIn = %q, want only the invitation to #deploy", got)
 	}
 	w.wantRefusal("alice", "/invite carol #elsewhere", "You are not in #elsewhere. /join #elsewhere")
 }
@@ -193,7 +193,7 @@ func TestInvitationsAtLoginAreBoundedAndOmitIgnoredUsers(t *testing.T) {
 	got := InvitationsIn(lang.English, w.State, identityOf("carol"))
 	if len(got) != maxInvitesAtLogin+1 || got[0] != "alice invites you to #ra: /join #ra" ||
 		got[maxInvitesAtLogin] != "You are invited to 2 more rooms. /rooms lists them." {
-		t.Errorf("%q", got)
+		t.Errorf("the invitations are %q, want %d and then a count of the rest", got, maxInvitesAtLogin)
 	}
 }
 
@@ -226,6 +226,6 @@ func TestSlashFocusRequiresJoinedRoomOrConversation(t *testing.T) {
 	}
 	w.runAndApply("alice", "/query")
 	if w.users["alice"].focus || w.users["alice"].place != "#ops" {
-		t.Errorf("%+v", w.users["alice"])
+		t.Errorf("after /query alice is %+v, want her in #ops without focus", w.users["alice"])
 	}
 }

@@ -95,13 +95,13 @@ func TestSearchResumesAfterWorkLimitWithoutLosingHits(t *testing.T) {
 	}
 	out, _ := w.runAndApply("alice", "/search needle from:alice")
 	if !strings.HasPrefix(out.Answer, "Nothing found for from:alice with the text \"needle\".\nSearched #ops back to 10:30. For older ones, type /search more.") {
-		t.Errorf("%q", out.Answer)
+		t.Errorf("/search = %q, want nothing found, and a hint to /search more", out.Answer)
 	}
 	for ; !out.Refused; out, _ = w.runAndApply("alice", "/search") {
 		got = append(textsShown(out), got...)
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("%q", got)
+		t.Errorf("the searches found %q, want %q", got, want)
 	}
 }
 
@@ -112,10 +112,10 @@ func TestSlashContextReadsArchivedMessages(t *testing.T) {
 	}
 	w.postFillerMessages(60)
 	if out, _ := w.runAndApply("alice", "/search n6"); strings.Contains(out.Answer, "no longer") {
-		t.Errorf("%q", out.Answer)
+		t.Errorf("/search = %q, want no messages reported as no longer kept", out.Answer)
 	}
 	if out := w.run("alice", "/context"); strings.Join(textsShown(out), " ") != "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11" || out.Answer != "" {
-		t.Errorf("%q, %q", textsShown(out), out.Answer)
+		t.Errorf("/context shows %q and answers %q, want n1 to n11 and no answer", textsShown(out), out.Answer)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestSearchReportsWhyArchiveIsUnavailable(t *testing.T) {
 		w.Archive.Fail(fault)
 		if out := w.run("alice", "/search contract"); formatShownMessages(out) != "#ops the new contract" ||
 			!strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
-			t.Errorf("%q, %q", formatShownMessages(out), out.Answer)
+			t.Errorf("/search shows %q and answers %q, want only the new contract and %q", formatShownMessages(out), out.Answer, want)
 		}
 		if out := w.run("alice", "/context 2"); !out.Refused || !strings.Contains(out.Answer, want) {
 			t.Errorf("the context: %q", out.Answer)

@@ -78,11 +78,11 @@ func TestSearchSkipsIgnoredAndDeletedMessages(t *testing.T) {
 	w.post("bob", "#lobby", "four that goes")
 	w.post("bob", "#lobby", "four that stays")
 	if _, a := w.runAndApply("bob", "/delete 2"); a.Code != fsm.OK {
-		t.Fatal(a.Code)
+		t.Fatalf("/delete = %v, want OK", a.Code)
 	}
 	w.runAndApply("alice", "/ignore mallory")
 	if got := formatShownMessages(w.run("alice", "/search all four")); got != "#lobby four that stays" {
-		t.Errorf("%q", got)
+		t.Errorf("/search shows %q, want only the message that stays", got)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestSearchIsBounded(t *testing.T) {
 		w.post("alice", "#lobby", fmt.Sprint("four ", n))
 	}
 	if out := w.run("alice", "/search four"); len(out.Shown) != search.PageHits || strings.Contains(out.Answer, "older") {
-		t.Errorf("%d, %q", len(out.Shown), out.Answer)
+		t.Errorf("/search shows %d messages and answers %q, want %d and no hint to older ones", len(out.Shown), out.Answer, search.PageHits)
 	}
 	w.post("alice", "#ops", "four, the newest")
 	out := w.run("alice", "/search all four")
@@ -102,7 +102,7 @@ func TestSearchIsBounded(t *testing.T) {
 		t.Errorf("%d: %s", len(out.Shown), formatShownMessages(out))
 	}
 	if !strings.Contains(out.Answer, "For older ones, type /search more.") {
-		t.Errorf("%q", out.Answer)
+		t.Errorf("the answer is %q, want a hint to /search more", out.Answer)
 	}
 	for range search.PageHits / 2 {
 		w.post("alice", "#lobby", "long "+strings.Repeat("é", 3900))
@@ -180,10 +180,10 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 		"You are not in #vault": {"/search disk in:#vault"}, "No user has the nickname": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
 	})
 	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, `Nothing found with the text "disk" + "in:vault".`) {
-		t.Errorf("%+v", out)
+		t.Errorf("/search = %+v, want in:vault searched for as text", out)
 	}
 	if got := w.run("alice", "/search after:today").Answer; !strings.Contains(got, "on:today") || strings.Contains(got, "back to") {
-		t.Error(got)
+		t.Errorf("/search = %q, want a hint to on:today, and no searched range", got)
 	}
 	if got := textsShown(w.run("alice", "/history dev 1")); len(got) != 1 || got[0] != "my disk" {
 		t.Errorf("a room without #: %q", got)
@@ -200,7 +200,7 @@ func TestSearchMatchesAuthorAcrossChineseScripts(t *testing.T) {
 	w.connectWithIdentity("张伟", identityOf("zhang"), 1)
 	w.post("张伟", "#lobby", "早")
 	if out := w.run("alice", "/search all from:張偉"); len(out.Shown) != 1 {
-		t.Error(out.Answer)
+		t.Errorf("/search = %q, want one message shown", out.Answer)
 	}
 }
 
@@ -339,7 +339,7 @@ func TestSlashContextReflectsChangesSinceSearch(t *testing.T) {
 	w.mustRunAndApply("bob", "/edit a pin")
 	w.mustRunAndApply("alice", "/ignore carol")
 	if got := strings.Join(textsShown(w.run("alice", "/context [1]")), "|"); got != "hello|one|a b a|a pin|afterwards" {
-		t.Errorf("%q", got)
+		t.Errorf("/context shows %q, want the five messages around the hit", got)
 	}
 	w.mustRunAndApply("alice", "/kick bob")
 	const gone = "That message is deleted or no longer kept, or you cannot read it any more."

@@ -32,7 +32,7 @@ func TestNamesListIsBounded(t *testing.T) {
 	c.Width = 0
 	got := Parse("/names").Run(c).Answer
 	if !strings.HasPrefix(got, "#lobby, 1,404: alice, p0, p1, p10") || !strings.HasSuffix(got, " and 1,204 more") || strings.Count(got, ", ") != maxNamesListed {
-		t.Errorf("%q", got)
+		t.Errorf("/names = %q, want %d names and a count of the rest", got, maxNamesListed)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestWhoCommandListsUsersOfAllNodes(t *testing.T) {
 	w.setClock("10:49:30")
 	want := "NAME   CONNECTED  NODES   AWAY\nalice      3 min  n1, n3\nbob       19 min  n2      3 min"
 	if got := w.run("bob", "/who").Answer; got != want {
-		t.Errorf("%s", got)
+		t.Errorf("/who =\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -60,17 +60,17 @@ func TestUserListsAreSortedCaseInsensitively(t *testing.T) {
 		w.connect(name, 1)
 	}
 	if got := w.run("bob", "/names").Answer; got != "#lobby, 3: alice, bob, Wert" {
-		t.Errorf("%s", got)
+		t.Errorf("/names = %q, want alice, bob and Wert", got)
 	}
 	if got := HereIn(lang.English, w.State, "#lobby"); strings.Join(got, " ") != "alice bob Wert" {
-		t.Errorf("%q", got)
+		t.Errorf("HereIn = %q, want alice, bob and Wert", got)
 	}
 	var in []string
 	for row := range strings.Lines(w.run("bob", "/who").Answer) {
 		in = append(in, strings.Fields(row)[0])
 	}
 	if strings.Join(in, " ") != "NAME alice bob Wert" {
-		t.Errorf("%q", in)
+		t.Errorf("the first column is %q, want NAME, alice, bob and Wert", in)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestWhoisFindsSimilarName(t *testing.T) {
 		}
 	}
 	if got := w.run("bob", "/whois"); !strings.HasPrefix(got.Answer, "bob   connected\n") {
-		t.Errorf("%q", got.Answer)
+		t.Errorf("/whois = %q, want bob connected", got.Answer)
 	}
 	for typed, want := range map[string]string{
 		"zed": "No user has the nickname zed.", "root": "No user has the nickname root.",
@@ -162,12 +162,12 @@ func TestWhoisShowsLastContactWithUnresponsiveNode(t *testing.T) {
 	w.Now = w.Now.Add(3500 * id.Millisecond)
 	w.propose(0, fsm.Renew{})
 	if got := w.run("alice", "/whois").Answer; strings.Contains(got, "last heard") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois = %q, want no time last heard", got)
 	}
 	w.Now = w.Now.Add(id.Millisecond)
 	w.propose(0, fsm.Renew{})
 	if got := w.run("alice", "/whois").Answer; !strings.Contains(got, "here    n1 since 10:30 (3 s), last heard 3 s ago") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois = %q, want the session last heard 3 s ago", got)
 	}
 }
 
@@ -177,17 +177,17 @@ func TestWhoisShowsLeaseAndGracePeriod(t *testing.T) {
 	w.connect("bob", 2)
 	w.setSetting(setting.LeaseGrace, 0)
 	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free when its owner leaves") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois alice = %q, want the nickname free when its owner leaves", got)
 	}
 	w.setSetting(setting.LeaseGrace, int64(90*id.Second))
 	w.disconnect("alice")
 	w.setClock("10:31:20")
 	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 10.0 s unless its owner returns") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois alice = %q, want the nickname free in 10.0 s", got)
 	}
 	w.setClock("10:40:00") // no tick has expired the nickname yet
 	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 0.0 s unless its owner returns") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois alice = %q, want the nickname free in 0.0 s", got)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestWhoisUsesTimeFormatOfCallingUser(t *testing.T) {
 	c := w.newCall("alice")
 	c.Clock = func(id.Wall) string { return "Tue 12:30" }
 	if got := Parse("/whois").Run(c).Answer; !strings.Contains(got, "n1 since Tue 12:30 (0 s)") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois = %q, want a session since Tue 12:30", got)
 	}
 }
 
@@ -217,6 +217,6 @@ func TestWhoisListsNewestSessions(t *testing.T) {
 	w.propose(0, fsm.Renew{})
 	got := w.run("alice", "/whois").Answer
 	if strings.Count(got, "n1 since 10:30 (1 s)") != 5 || !strings.Contains(got, "; and 55 more\n") {
-		t.Errorf("%q", got)
+		t.Errorf("/whois = %q, want 5 sessions listed and 55 counted", got)
 	}
 }

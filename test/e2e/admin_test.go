@@ -45,7 +45,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		for _, n := range list {
 			states[n.Nick] = n.State
 			if parseFencingToken(t, n.Token) == 0 || n.Expires == nil || n.Sessions == nil || (n.State == "held") != (len(n.Sessions) > 0) {
-				t.Errorf("%+v", n)
+				t.Errorf("the nickname is %+v, want a token, an expiry, and sessions exactly if it is held", n)
 			}
 		}
 		if states["anna"] != "held" || states["zoe"] != "grace" {
@@ -61,7 +61,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		n := runAdminJSON[nickJSON](t, d, "nick", "show", "anna")
 		if n.Nick != "anna" || n.Owner != key || n.State != "held" || n.Registered || len(n.Sessions) != 1 || n.Sessions[0].Node != "n2" ||
 			n.Sessions[0].Since.Location().String() != "UTC" || *n.Expires <= 0 || *n.Expires > 10_000 {
-			t.Errorf("%+v", n)
+			t.Errorf("the nickname is %+v, want anna held on n2, unregistered, and expiring within 10 s", n)
 		}
 		out := d.runAdmin(t, "nick", "show", "anna").Want(t, exitOK).Out
 		assertMatches(t, out, `^anna +held, fencing token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
@@ -70,7 +70,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused,
 			"moniker: no user has the nickname nobody-at-all.\n  To list all nicknames: moniker admin nick list\n")
 		if r := d.runAdmin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
-			t.Errorf("%s", r)
+			t.Errorf("nick show gave %s, want a refusal without output", r)
 		}
 	})
 	t.Run("session list", func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 			}
 		}
 		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.LastHeardMillis < 0 || !strings.HasPrefix(mine.ID, "n2-") {
-			t.Fatalf("%+v", mine)
+			t.Fatalf("the session is %+v, want one on n2 with the user's key", mine)
 		}
 		checkJSONFields(t, d.runAdmin(t, "session", "list", "--json").Out, "address", "away_ms", "id",
 			"identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
@@ -144,7 +144,7 @@ func checkStatus(t *testing.T, d *demoCluster) {
 	leaders := 0
 	for i, n := range s.Nodes {
 		if n.Name != nodeNames()[i] || !n.Voter || !n.Reachable || n.Applied == nil || n.Sessions == nil || !strings.HasPrefix(n.ID, "SHA256:") {
-			t.Errorf("%+v", n)
+			t.Errorf("the node is %+v, want a reachable voter with all its fields", n)
 		}
 		if n.Leader {
 			leaders++
@@ -154,7 +154,7 @@ func checkStatus(t *testing.T, d *demoCluster) {
 		}
 	}
 	if leaders != 1 || len(s.Nodes) != 3 || s.Term < 1 || s.ClusterTime <= 0 {
-		t.Errorf("%+v", s)
+		t.Errorf("the status is %+v, want three nodes with one leader, a term and a cluster time", s)
 	}
 	if *s.Nodes[1].Sessions < 1 {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)

@@ -106,7 +106,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 			t.Parallel()
 			bob := d.runSSH(t, "bob", "bob", "n2", "let me in\n")
 			if bob.Exit != 3 || bob.Out != "" || !strings.Contains(bob.Err, "n2 has no answer from the other nodes, so it cannot give out nicknames now.") {
-				t.Errorf("%s", bob)
+				t.Errorf("the login gave %s, want status 3 because n2 has no majority", bob)
 			}
 		})
 		t.Run("status answers", func(t *testing.T) {

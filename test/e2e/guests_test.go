@@ -20,7 +20,7 @@ func TestGuestsLogInWithoutKey(t *testing.T) {
 		t.Error("somebody without a key is let in")
 	}
 	if r := d.runAdmin(t, "setting", "set", "guests", "1"); r.Exit != 0 {
-		t.Fatalf("%+v", r)
+		t.Fatalf("setting set gave %+v, want status 0", r)
 	}
 	d.awaitConvergence(t)
 	alice := d.logIn(t, "alice", "n1")

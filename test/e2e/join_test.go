@@ -30,7 +30,7 @@ func TestNodesJoinManuallyWithTokens(t *testing.T) {
 		t.Helper()
 		r := d.runAdmin(t, append([]string{"n1", "token", "create"}, more...)...).Want(t, 0)
 		if strings.Count(r.Out, "\n") != 1 || !strings.HasPrefix(r.Err, "One node can join with this token within ") {
-			t.Fatalf("%s", r)
+			t.Fatalf("token create gave %s, want one line with the token, and a hint on stderr", r)
 		}
 		path := filepath.Join(d.base, file)
 		if err := os.WriteFile(path, []byte(r.Out), 0o600); err != nil {

@@ -58,12 +58,12 @@ func TestServerSelectsTheAgentKeyThatOwnsTheNickname(t *testing.T) {
 		return run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-o", "BatchMode=yes", "-l", "zelda", "n2")
 	}
 	if r := whois().Want(t, 0); !strings.Contains(r.Out, fingerprint(t, d.keyPath(t, "zelda-laptop")+".pub")) {
-		t.Errorf("%s", r)
+		t.Errorf("whois gave %s, want the fingerprint of the laptop's key", r)
 	}
 	add("-d", d.keyPath(t, "zelda-laptop"))
 	if r := whois().Want(t, 1); !strings.Contains(r.Err, "zelda belongs to another key") ||
 		!strings.Contains(r.Err, fingerprint(t, d.keyPath(t, "zelda-work")+".pub")) {
-		t.Errorf("%s", r)
+		t.Errorf("whois gave %s, want a refusal that names the work key", r)
 	}
 	// The error message suggests -i, which must work even though the agent's keys are offered first.
 	run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-i", d.keyPath(t, "zelda-laptop"), "-l", "zelda", "n2").Want(t, 0)

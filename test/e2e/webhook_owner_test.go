@@ -172,7 +172,7 @@ func TestWebhookReportsOnlyTheLoginErrorWhenLoginIsRefused(t *testing.T) {
 	hook := opsWebhook{t: t, d: d, addr: ports.FreeAddr(t)}
 	r := runMoniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered nickname")
 	if strings.Contains(r.Err, "cannot register") {
-		t.Errorf("got %s", r)
+		t.Errorf("the webhook gave %s, want no report of a failed registration", r)
 	}
 }
 

@@ -23,7 +23,7 @@ func attachAlice(t *testing.T, n *sim.Node) *cluster.Seat {
 	defer cancel()
 	seat := n.Open(alice, "", func() {})
 	if a, err := seat.Claim(ctx, sim.Nick("alice")); err != nil || a.Code != fsm.OK {
-		t.Fatalf("%v, %v", a.Code, err)
+		t.Fatalf("Claim = %v, %v, want OK", a.Code, err)
 	}
 	return seat
 }

@@ -23,7 +23,7 @@ func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
 		n.Crash()
 		c.must(os.RemoveAll(filepath.Join(n.Dir(), "snapshots")))
 		if err := n.TryStart(); err == nil || !strings.Contains(err.Error(), "are in neither raft.db nor a snapshot") {
-			t.Errorf("%v", err)
+			t.Errorf("TryStart = %v, want an error about the missing entries", err)
 		}
 	})
 }

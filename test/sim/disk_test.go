@@ -146,7 +146,7 @@ func TestStartOnFullDiskReturnsClearError(t *testing.T) {
 		n.DiskFull = true
 		var e *store.Error
 		if err := n.TryStart(); !errors.As(err, &e) || !errors.Is(err, syscall.ENOSPC) || !strings.HasPrefix(e.Do, "Free some space") {
-			t.Errorf("%v", err)
+			t.Errorf("TryStart = %v, want ENOSPC with a hint to free space", err)
 		}
 		n.DiskFull = false
 		n.Start()

@@ -271,7 +271,7 @@ func TestSnapshotInstallNotifiesClientOfEndedSession(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if a, err := seat.Claim(ctx, Nick("alice")); err != nil || a.Code != fsm.OK {
-			t.Fatalf("%+v, %v", a, err)
+			t.Fatalf("Claim = %+v, %v, want OK", a, err)
 		}
 		talker, _ := mustClaimNick(t, leader, mallory, "mallory")
 		c.Isolate(away)

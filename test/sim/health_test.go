@@ -106,7 +106,7 @@ func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
 			}
 		}
 		if n := away.Counts(); n.TimesReadOnly < 1 || n.TimesWaiting < 1 || n.IncarnationsLost != 1 {
-			t.Errorf("%+v", n)
+			t.Errorf("the counts are %+v, want the node to have waited, been read-only and lost one incarnation", n)
 		}
 	})
 }

@@ -116,7 +116,7 @@ func TestEachLeaderIsLoggedOnce(t *testing.T) {
 			time.Sleep(time.Second)
 			if lines := matchingLines(logs.nodeLines(next.Name)[before:], `(n\d|this node) leads`); len(lines) != 1 ||
 				!strings.HasPrefix(lines[0], "[INFO]  "+next.Name+" leads: term=") {
-				t.Errorf("%q", lines)
+				t.Errorf("the lines about the leader are %q, want one that names %s", lines, next.Name)
 			}
 		}
 	})
@@ -284,10 +284,10 @@ func TestMetricsMatchEvents(t *testing.T) {
 			t.Errorf("%+v, before %+v", got, before)
 		}
 		if got.SnapshotsTaken == 0 || got.Sessions != 1 || got.OutboxPending != 0 || got.LogBytes != -1 {
-			t.Errorf("%+v", got)
+			t.Errorf("the counts are %+v, want a snapshot, one session, an empty outbox and an unknown size of the log", got)
 		}
 		if got.Leads != 1 || got.HealthState != 0 || got.Ready != 1 || got.Term != int64(n.Status(t.Context()).Term) {
-			t.Errorf("%+v", got)
+			t.Errorf("the counts are %+v, want a serving and ready leader in the current term", got)
 		}
 		_, _, _ = n.Feed().Next(0, 1)
 		c.Isolate(n)

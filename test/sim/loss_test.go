@@ -98,7 +98,7 @@ func TestErasedUserStaysErasedAfterRestoringOlderArchive(t *testing.T) {
 		a.restoreWithUnfillableGap(older)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
 		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
-			a.t.Errorf("%q, %v", texts, err)
+			a.t.Errorf("the archive has %q, %v, want %q", texts, err, a.want)
 		}
 	})
 }
@@ -171,7 +171,7 @@ func TestAcceptingArchiveLossLeavesIntactRowsUnchanged(t *testing.T) {
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
 		texts, p, err := a.archivedTexts(n)
 		if !slices.Equal(texts, a.want) || (archival.Batch{Rows: p.Rows}).Revises() {
-			a.t.Errorf("%+v, %v", p.Rows, err)
+			a.t.Errorf("the archive has %+v, %v, want %q without revisions", p.Rows, err, a.want)
 		}
 	})
 }
@@ -274,7 +274,7 @@ func TestBackupImportDoesNotUndoUnarchivedDeletion(t *testing.T) {
 		a.importBackup(backup)
 		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
 		if texts, _, err := a.archivedTexts(n); !slices.Equal(texts, a.want) {
-			a.t.Errorf("%q, %v", texts, err)
+			a.t.Errorf("the archive has %q, %v, want %q", texts, err, a.want)
 		}
 	})
 }

@@ -129,7 +129,7 @@ func TestChangingTTLDoesNotAffectCurrentLease(t *testing.T) {
 	n.stream.Propose(n.renewer.incarnation, fsm.SetSetting{Name: setting.LeaseTTL, Value: int64(id.Duration(time.Minute / time.Microsecond))},
 		false, func(a fsm.Answer, err error) {
 			if err != nil || a.Code != fsm.OK {
-				t.Fatalf("%+v, %v", a, err)
+				t.Fatalf("the answer is %+v, %v, want OK", a, err)
 			}
 		})
 	n.drainStream() // renews the lease with the old TTL

@@ -28,7 +28,7 @@ func newAttachedSeat(t *testing.T, who id.Identity, name string) (*testNode, *Se
 	n := newServingNode(t)
 	s := n.seats.Open(who, "", func() {})
 	if a, err := claimAndApply(t, n, s, name); err != nil || a.Code != fsm.OK {
-		t.Fatalf("%+v, %v", a, err)
+		t.Fatalf("Claim = %+v, %v, want OK", a, err)
 	}
 	return n, s
 }
@@ -101,7 +101,7 @@ func TestRefusedClaimKeepsPreviousNickname(t *testing.T) {
 		n, s := newAttachedSeat(t, alice, "alice")
 		other := n.seats.Open(mallory, "", func() {})
 		if a, err := claimAndApply(t, n, other, "mallory"); err != nil || a.Code != fsm.OK {
-			t.Fatalf("%+v, %v", a, err)
+			t.Fatalf("Claim = %+v, %v, want OK", a, err)
 		}
 		n.Apply(0, fsm.Exit{Incarnation: n.renewer.incarnation})
 		var a fsm.Answer
@@ -150,7 +150,7 @@ func TestSecondClaimWaitsForClaimInFlight(t *testing.T) {
 			t.Errorf("the caller that gave up got %v", err)
 		}
 		if a, err := claimAndApply(t, n, s, "alicia"); err != nil || a.Code != fsm.OK {
-			t.Errorf("%+v, %v", a, err)
+			t.Errorf("Claim = %+v, %v, want OK", a, err)
 		}
 		if h := s.Holds(); !h.Attached || h.Nick.Key != "alicia" {
 			t.Errorf("she holds %+v", h)
@@ -289,7 +289,7 @@ func TestPendingDetachIsNotProposedAgain(t *testing.T) {
 		for i := range people {
 			s := n.seats.Open(id.Identity(fmt.Sprint("SHA256:", i)), "", func() {})
 			if a, err := claimAndApply(t, n, s, fmt.Sprint("p", i)); err != nil || a.Code != fsm.OK {
-				t.Fatalf("%+v, %v", a, err)
+				t.Fatalf("Claim = %+v, %v, want OK", a, err)
 			}
 			seats = append(seats, s)
 		}
@@ -357,7 +357,7 @@ func TestSeatIsDetachedWhenSessionIsEvicted(t *testing.T) {
 		for range 20 { // exceeds the per-user session limit
 			s := n.seats.Open(alice, "", func() { woken++ })
 			if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
-				t.Fatalf("%+v, %v", a, err)
+				t.Fatalf("Claim = %+v, %v, want OK", a, err)
 			}
 			seats = append(seats, s)
 		}
@@ -441,7 +441,7 @@ func TestSeatIsUpdatedWhenOperatorRenamesOrBansUser(t *testing.T) {
 		woken := 0
 		s := n.seats.Open(mallory, "", func() { woken++ })
 		if a, err := claimAndApply(t, n, s, "mallory"); err != nil || a.Code != fsm.OK {
-			t.Fatalf("%+v, %v", a, err)
+			t.Fatalf("Claim = %+v, %v, want OK", a, err)
 		}
 		before := s.Holds()
 		woken = 0
@@ -470,7 +470,7 @@ func TestReattachedBotOrExecSessionDoesNotEvictTerminal(t *testing.T) {
 			s := n.seats.Open(alice, "", func() {})
 			purpose(s)
 			if a, err := claimAndApply(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
-				t.Fatalf("%+v, %v", a, err)
+				t.Fatalf("Claim = %+v, %v, want OK", a, err)
 			}
 			seats = append(seats, s)
 		}

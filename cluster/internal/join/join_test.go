@@ -47,7 +47,7 @@ func TestTruncatedOrOversizedJoinResponseIsRejected(t *testing.T) {
 	}
 	got, err := decodeJoinResponse(want.encode())
 	if err != nil || got.Cluster != "c" || string(got.Secrets) != "key" || string(got.Authority) != "pem" || !slices.Equal(got.Peers, want.Peers) {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("decodeJoinResponse = %+v, %v, want %+v", got, err, want)
 	}
 	encoded := want.encode()
 	for n := range encoded {

@@ -112,7 +112,7 @@ func TestEventsReturnedToReaderAreNeverOverwritten(t *testing.T) {
 		}
 	}
 	if len(near) != 7 || len(whole) != pageSize || len(over) != 10 || len(all) != 3*pageSize-3 {
-		t.Errorf("got %d, %d, %d, %d", len(near), len(whole), len(over), len(all))
+		t.Errorf("the reads have %d, %d, %d and %d events, want 7, %d, 10 and %d", len(near), len(whole), len(over), len(all), pageSize, 3*pageSize-3)
 	}
 }
 

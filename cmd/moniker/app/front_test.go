@@ -27,7 +27,7 @@ func TestSSHCommandsAreSuggestedForOtherNodes(t *testing.T) {
 	apply := func(from id.Incarnation, c fsm.Command) {
 		t.Helper()
 		if out := log.Commit(from, c); out.Answers[0].Code != fsm.OK {
-			t.Fatalf("%+v", out)
+			t.Fatalf("Commit = %+v, want OK", out)
 		}
 	}
 	apply(0, fsm.Bootstrap{Cluster: "c", Node: "SHA256:a", Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201"})

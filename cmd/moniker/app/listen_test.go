@@ -34,7 +34,7 @@ func TestPrivilegedPortErrorHasHint(t *testing.T) {
 	}
 	var e *cli.Error
 	if !errors.As(err, &e) || !strings.Contains(e.Do, want) || !strings.Contains(e.Do, "--ssh HOST:PORT") {
-		t.Errorf("%+v", err)
+		t.Errorf("the error is %+v, want a hint with %q and --ssh HOST:PORT", err, want)
 	}
 }
 

@@ -169,12 +169,12 @@ func TestInterruptedEnrollmentResumes(t *testing.T) {
 	r := datadir.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
 	one, keys, err := newTestEnroller(c, f).enroll(t.Context(), r)
 	if err != nil || !one.Bootstrapped || one.Cluster == "" {
-		t.Fatalf("%+v, %v", one, err)
+		t.Fatalf("the first enroll = %+v, %v, want a bootstrapped cluster", one, err)
 	}
 	f.Remove("node.crt") // as if the process had died before the last write
 	two, again, err := newTestEnroller(c, f).enroll(t.Context(), one)
 	if err != nil || again.Node.ID() != keys.Node.ID() {
-		t.Fatalf("%+v, %v", two, err)
+		t.Fatalf("the second enroll = %+v, %v, want the same node key", two, err)
 	}
 	two.Initialised = true
 	if _, _, err := newTestEnroller(config.Config{Dir: f.Dir()}, f).enroll(t.Context(), two); err != nil {

@@ -33,7 +33,7 @@ func TestBotExchangesMessagesAndJoinsRooms(t *testing.T) {
 		}
 	}
 	if posted.Request != "1" || posted.ID == "" || m.ID != posted.ID || m.Text != "/hello\nall" {
-		t.Errorf("%+v, %+v", posted, m)
+		t.Errorf("the response is %+v and the event %+v, want the posted text under one ID", posted, m)
 	}
 	alice.WaitForText("/hello")
 	b.Send(`{"do":"say","id":"2","to":"alice","to_owner":"` + string(testkey.ID("alice")) + `","text":"psst","emote":true}`)
@@ -43,7 +43,7 @@ func TestBotExchangesMessagesAndJoinsRooms(t *testing.T) {
 	}
 	b.Send(`{"do":"join","id":"3","room":"#ops"}`)
 	if j := b.WaitForEvent("joined"); j.Room != "#ops" || j.Nick != "echo" {
-		t.Errorf("%+v", j)
+		t.Errorf("the event is %+v, want echo joining #ops", j)
 	}
 	b.Send(`{"do":"leave","id":"4","room":"#ops"}`)
 	for e := b.WaitForEvent("done"); !strings.Contains(e.Text, "#ops, so it is closed"); e = b.WaitForEvent("done") {
@@ -92,11 +92,11 @@ func TestInvalidBotRequestsAreRefused(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.Ban{What: ban.Mute, Subject: string(testkey.ID("echo"))})
 	b.Send(`{"do":"say","id":"11","room":"#lobby","text":"x"}`)
 	if r := b.WaitForEvent("refused"); r.Error != "muted" {
-		t.Errorf("%+v", r)
+		t.Errorf("the refusal is %+v, want muted", r)
 	}
 	_, _ = io.WriteString(b.Ch, strings.Repeat("x", 200<<10)) // the write fails if the node closes the connection first
 	if r := b.WaitForEvent("bye"); r.Error != "bad request" {
-		t.Errorf("%+v", r)
+		t.Errorf("the bye is %+v, want bad request", r)
 	}
 	if status := b.WaitExit(); status != 2 {
 		t.Errorf("it ends with %d", status)
@@ -210,7 +210,7 @@ func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
 	b = h.LogInBot("echo", first.ID)
 	s := b.WaitForEvent("skipped")
 	if s.After != first.ID || len(s.Places) != 1 || s.Places[0].Room != room.Lobby {
-		t.Fatalf("%+v", s)
+		t.Fatalf("the skipped event is %+v, want a gap in the lobby after the first message", s)
 	}
 	for i := 10; i < 30; i++ {
 		if m := b.WaitForEvent("message"); m.Text != fmt.Sprint("line ", i) || i == 10 && m.ID != s.Places[0].Until {
@@ -220,7 +220,7 @@ func TestResumingBotIsNotifiedOfHistoryGap(t *testing.T) {
 	w.Events.Lose() // the feed loses events while the bot is connected
 	alice.Type("line 30\r")
 	if m := b.WaitForEvent("message"); m.Text != "line 30" {
-		t.Errorf("%+v", m)
+		t.Errorf("the message is %+v, want line 30", m)
 	}
 }
 
@@ -233,16 +233,16 @@ func TestBotReceivesOnlyEventsItMayRead(t *testing.T) {
 	w.MustApply(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
 	alice.Type("/join #ops\rin\r")
 	if m := b.WaitForEvent("message"); m.Text != "in" {
-		t.Errorf("%+v", m)
+		t.Errorf("the message is %+v, want the text \"in\"", m)
 	}
 	h.LogInToLobby("carol")
 	alice.Type("/kick echo\rsecret\r/msg carol also secret\r/join #lobby\rout\r")
 	if m := b.WaitForEvent("message"); m.Text != "out" {
-		t.Errorf("%+v", m)
+		t.Errorf("the message is %+v, want the text \"out\"", m)
 	}
 	w.MustApply(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("echo"))})
 	if r := b.WaitForEvent("bye"); !strings.Contains(r.Text, "banned") {
-		t.Errorf("%+v", r)
+		t.Errorf("the bye is %+v, want it to name the ban", r)
 	}
 	if status := b.WaitExit(); status != 1 {
 		t.Errorf("it ends with %d", status)
@@ -262,7 +262,7 @@ func TestUsersCanListAndInvokeBotCommands(t *testing.T) {
 	alice.Type("/remi\t5m  {tea}\r")
 	c := b.WaitForEvent("called")
 	if c.Command != "remind" || c.Text != "5m  {tea}" || c.Nick != "alice" || c.Room != room.Lobby {
-		t.Errorf("%+v", c)
+		t.Errorf("the event is %+v, want alice's remind command in the lobby", c)
 	}
 	b.Client.Close()
 	fakecluster.WaitUntil(t, "gone", func() bool { return len(w.NickStatus("tea").Live) == 0 })
@@ -280,13 +280,13 @@ func TestBotRequestWaitsWhileItsProposalIsStalled(t *testing.T) {
 		fakecluster.WaitUntil(t, "proposed", func() bool { return w.PendingProposals() > 0 })
 		w.ResumeCommits()
 		if r := b.WaitForEvent("done"); r.Request != "1" {
-			t.Errorf("%+v", r)
+			t.Errorf("the response is %+v, want that to request 1", r)
 		}
 		if err := h.Stop(); err != nil {
 			t.Error(err)
 		}
 		if r := b.WaitForEvent("bye"); r.Error != "stopping" {
-			t.Errorf("%+v", r)
+			t.Errorf("the bye is %+v, want stopping", r)
 		}
 	})
 }
@@ -307,11 +307,11 @@ func TestBotIsNotifiedOfQuorumLoss(t *testing.T) {
 		}
 	}
 	if l := b.WaitForEvent("done"); l.Request != "2" {
-		t.Errorf("%+v", l)
+		t.Errorf("the response is %+v, want that to request 2", l)
 	}
 	m.SetHealth(host.Lost, time.Hour)
 	if l := b.WaitForEvent("bye"); l.Error != "unreachable" {
-		t.Errorf("%+v", l)
+		t.Errorf("the bye is %+v, want unreachable", l)
 	}
 	if status := b.WaitExit(); status != 3 {
 		t.Errorf("it ends with %d", status)
@@ -326,12 +326,12 @@ func TestBotSurvivesLossOfNodeLease(t *testing.T) {
 	b.Send(`{"do":"say","id":"1","room":"#lobby","text":"held"}`)
 	w.Seats()[0].Reattach()
 	if l := b.WaitForEvent("done"); l.Request != "1" {
-		t.Errorf("%+v", l)
+		t.Errorf("the response is %+v, want that to request 1", l)
 	}
 	w.MustApply(w.N1.Inc, fsm.Kick{Session: w.Seats()[0].Holds().Session})
 	w.Seats()[0].ForceDetach(&fsm.Answer{Code: fsm.NoSession})
 	if l := b.WaitForEvent("bye"); l.Error != "session ended" || l.Text == "" {
-		t.Errorf("%+v", l)
+		t.Errorf("the bye is %+v, want session ended with a text", l)
 	}
 }
 
@@ -346,6 +346,6 @@ func TestBotTakenOffAllowlistAndKickedIsNotAllowed(t *testing.T) {
 	w.MustApply(w.N2.Inc, fsm.Kick{Session: w.Seats()[0].Holds().Session})
 	w.CatchUp(fakecluster.CatchUpWithAllEvents)
 	if l := b.WaitForEvent("bye"); l.Error != "not allowed" || !strings.Contains(l.Text, "allowlist") {
-		t.Errorf("%+v", l)
+		t.Errorf("the bye is %+v, want not allowed because of the allowlist", l)
 	}
 }

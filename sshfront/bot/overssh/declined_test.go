@@ -21,6 +21,6 @@ func TestFullDiskRefusesNewMessagesButAcknowledgesRetries(t *testing.T) {
 	}
 	b.Send(`{"do":"say","id":"2","room":"#lobby","text":"second"}`)
 	if r := b.WaitForEvent("refused"); r.Error != "unreachable" { // the webhook maps this error to HTTP 503
-		t.Errorf("%+v", r)
+		t.Errorf("the refusal is %+v, want unreachable", r)
 	}
 }

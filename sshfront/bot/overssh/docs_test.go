@@ -78,7 +78,7 @@ func TestDocumentedJSONMatchesSchema(t *testing.T) {
 			direction = fronttest.FromBot
 		}
 		if err := fronttest.ValidateSchema(direction, line); err != nil {
-			t.Errorf("%s%v", line, err)
+			t.Errorf("%s does not match the schema: %v", line, err)
 		}
 		if strings.HasPrefix(line, `{"do":"offer"`) {
 			builds.Type(line)

@@ -64,7 +64,7 @@ func TestLookupByIDDoesNotRetryFailedArchive(t *testing.T) {
 	k := newHistoryFixture(t)
 	refs := []chathistory.Ref{{Place: "#ops", ID: k.posted[3]}, {ID: k.posted[1]}, {Place: "#ops", ID: k.posted[30]}, {Place: "#other", ID: k.posted[31]}}
 	if rows, missing := k.reader().Get(refs...); !slices.Equal(idsOf(rows), []id.Event{k.posted[3], k.posted[1], k.posted[30]}) || missing.MayBeIncomplete() {
-		t.Errorf("%v, %+v", idsOf(rows), missing)
+		t.Errorf("Get = %v, %+v, want the three messages in the order of the request, and none missing", idsOf(rows), missing)
 	}
 	k.selects = 0
 	k.log.Archive.Fail(archival.ErrIncomplete)
@@ -80,7 +80,7 @@ func TestMessageVersionsAreReadFromArchive(t *testing.T) {
 	r.Versions = true
 	ref := chathistory.Ref{Place: "#ops", ID: k.posted[39]}
 	if rows, _ := r.Get(ref); len(rows) != 1 || !rows[0].Version.After(ref.ID) {
-		t.Errorf("%+v", rows)
+		t.Errorf("Get = %+v, want one row with a later version", rows)
 	}
 	k.log.Archive.Fail(archival.ErrIncomplete)
 	if rows, missing := r.Get(ref); len(rows) != 1 || missing.Unavailable == nil {
@@ -115,7 +115,7 @@ func TestSlowInMemoryScanStopsAtTimeLimit(t *testing.T) {
 			got = append(got, idsOf(rows)...)
 		}
 		if !slices.Equal(got, k.posted[25:]) {
-			t.Errorf("got %v", got)
+			t.Errorf("the messages are %v, want %v", got, k.posted[25:])
 		}
 	})
 }

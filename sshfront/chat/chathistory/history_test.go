@@ -62,7 +62,7 @@ func (h *historyFixture) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	h.t.Helper()
 	out := h.log.Commit(from, c)
 	if out.Answers[0].Code != fsm.OK {
-		h.t.Fatalf("%T: %v", c, out.Answers)
+		h.t.Fatalf("Commit(%T) = %v, want OK", c, out.Answers)
 	}
 	return out.Answers[0]
 }

@@ -101,7 +101,7 @@ func TestMessagesAreNotMistakenForPairingCodes(t *testing.T) {
 func TestNumberOfPairingCodesFoundInTextIsLimited(t *testing.T) {
 	text := strings.Repeat("a1b2c3d4e5f6 0123456789ab that they have ", 90) + "K7QM 2XWD 9FHT"
 	if got := In(text); len(got) == 0 || len(got) > maxCandidates || slices.Contains(got, "") {
-		t.Errorf("%q", got)
+		t.Errorf("In(%q) = %q, want 1 to %d candidates, none of them empty", text, got, maxCandidates)
 	}
 }
 

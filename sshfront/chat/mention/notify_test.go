@@ -223,7 +223,7 @@ func TestWindowTitleIsSavedAndRestoredOnceDespiteNodeSwitch(t *testing.T) {
 				}
 				carol.WaitExit()
 				if out := carol.Out.String(); strings.Count(out, line.SaveTitle) != 1 || strings.Count(out, line.RestoreTitle) != 1 {
-					t.Errorf("%q", out)
+					t.Errorf("carol's output is %q, want the title saved once and restored once", out)
 				}
 			})
 		})

@@ -125,7 +125,7 @@ func TestIDRoundTripsAndRejectsMalformedText(t *testing.T) {
 	}
 	var i ID
 	if err := i.UnmarshalText([]byte("1042-7")); err != nil || i != (ID{Index: 1042, Sub: 7}) || i.String() != "1042-7" {
-		t.Errorf("%v, %v", i, err)
+		t.Errorf("UnmarshalText gave %v, %v, want 1042-7", i, err)
 	}
 }
 

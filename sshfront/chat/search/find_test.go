@@ -41,7 +41,7 @@ func TestFinderEnforcesReadPermissions(t *testing.T) {
 	page := f.Find([]search.Query{{Places: []string{place}}}, id.Event{}, search.PageHits)
 	around, _ := f.SurroundingMessages(k.last, 1)
 	if read, _ := f.Read([]chathistory.Ref{{Place: place, ID: k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
-		t.Errorf("%+v, %+v, %+v", page, read, around)
+		t.Errorf("the page is %+v, Read = %+v, and the context is %+v, want all empty", page, read, around)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestHitIsOmittedIfMessageIsDeletedAfterSearch(t *testing.T) {
 	page := f.Find([]search.Query{{Terms: []string{"needle"}}}, id.Event{}, search.PageHits)
 	k.st.History().Clear(new(turn.Turn), place, "bob", 1)
 	if read, _ := f.Read(page.Hits); len(page.Hits) != 1 || read != nil {
-		t.Errorf("%+v, %+v", page, read)
+		t.Errorf("the page is %+v and Read = %+v, want one hit that cannot be read", page, read)
 	}
 }
 

@@ -95,7 +95,7 @@ func TestNonTabKeysAcceptCompletionCandidate(t *testing.T) {
 	}
 	e := New(80, 24)
 	if acts := feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t\r"); acts[1] != (Action{Kind: Enter, Text: "alice "}) {
-		t.Errorf("%v", acts)
+		t.Errorf("the actions are %v, want Enter with the completed alice second", acts)
 	}
 	feedWithCompletions(e, []string{"alice", "albert"}, " ", "al\t")
 	e.AppendRedraw(nil, []byte("a line comes\r\n"))
@@ -228,6 +228,6 @@ func TestCompletionFindsWordStartInCJKText(t *testing.T) {
 	e := New(80, 24)
 	feedWithCompletions(e, []string{"@小红"}, " ", "你好，@小\t，")
 	if e.Draft() != "你好，@小红，" {
-		t.Errorf("%q", e.Draft())
+		t.Errorf("the draft is %q, want the completed nickname directly before the comma", e.Draft())
 	}
 }

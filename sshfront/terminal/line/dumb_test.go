@@ -101,6 +101,6 @@ func TestDumbTerminalSupportsCompletionAndInputHistory(t *testing.T) {
 		t.Errorf("sent %q", out)
 	}
 	if len(got) != 3 || got[1] != (Action{Kind: Enter, Text: "alice: hi"}) {
-		t.Errorf("%v", got)
+		t.Errorf("the actions are %v, want three, with Enter for the completed line second", got)
 	}
 }

@@ -146,7 +146,7 @@ func TestHomeEndAndDeleteKeysAreDecodedForAllTerminals(t *testing.T) {
 		for _, en := range end {
 			for _, del := range erase {
 				e := New(80, 24)
-				e.Feed([]byte("abc"+h+"x"+del+en+"y"), func(a Action) { t.Errorf("%v", a) })
+				e.Feed([]byte("abc"+h+"x"+del+en+"y"), func(a Action) { t.Errorf("the editor emitted %v, want no action", a) })
 				if got := e.Draft(); got != "xbcy" {
 					t.Errorf("%q %q %q: %q, want xbcy", h, en, del, got)
 				}
@@ -237,7 +237,7 @@ func TestAltEnterInsertsLineBreak(t *testing.T) {
 	e := New(80, 24)
 	e.Feed([]byte("one\x1b\rtwo\x1b\x03"), func(a Action) {
 		if a != (Action{Kind: Interrupt, Text: "one\ntwo"}) {
-			t.Errorf("%+v", a)
+			t.Errorf("the editor emitted %+v, want an Interrupt with both lines", a)
 		}
 	})
 }
@@ -356,11 +356,11 @@ func TestFullDraftEmitsOverflowOnce(t *testing.T) {
 	feed := func(s string) { e.Feed([]byte(s), func(a Action) { acts = append(acts, a) }) }
 	feed("12345678界x")
 	if want := []Action{{Kind: Overflow}}; !slices.Equal(acts, want) || e.Draft() != "12345678" {
-		t.Errorf("%v %q", acts, e.Draft())
+		t.Errorf("the actions are %v and the draft is %q, want %v and 12345678", acts, e.Draft(), want)
 	}
 	feed("\x7fab界\r")
 	if want := (Action{Kind: Enter, Text: "1234567ab"}); len(acts) != 3 || acts[2] != want {
-		t.Errorf("%v", acts)
+		t.Errorf("the actions are %v, want three that end with %v", acts, want)
 	}
 }
 

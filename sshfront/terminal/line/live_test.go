@@ -55,6 +55,6 @@ func TestLiveKeepsColoursApartFromPrompt(t *testing.T) {
 	e := New(80, 24)
 	e.SetPrompt(colored)
 	if l := Follow(e.Live()).Live(); l.Prompt != "@bob> " || l.Colored != colored {
-		t.Errorf("got %+v", l)
+		t.Errorf("the follower's live state is %+v, want the prompt and its colours kept", l)
 	}
 }

@@ -10,7 +10,7 @@ func TestProbeReplyDeterminesCharWidthAndCharset(t *testing.T) {
 	for answer, want := range map[string]struct{ wide, notUTF8 bool }{"3": {}, "4": {wide: true}, "5": {notUTF8: true}, "1": {}, "40": {}} {
 		e := New(40, 5)
 		if got := string(e.AppendMeasure(nil)); got != charWidthProbe {
-			t.Errorf("%q", got)
+			t.Errorf("AppendMeasure = %q, want %q", got, charWidthProbe)
 		}
 		var acts []Action
 		e.Feed([]byte("a\x1b[7;"+answer+"Rb"), func(a Action) { acts = append(acts, a) })
@@ -23,7 +23,7 @@ func TestProbeReplyDeterminesCharWidthAndCharset(t *testing.T) {
 	}
 	for _, e := range []*Editor{NewPlain(), NewDumb()} {
 		if got := e.AppendMeasure(nil); len(got) > 0 {
-			t.Errorf("%q", got)
+			t.Errorf("AppendMeasure = %q, want nothing", got)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestWrappingUsesMeasuredWidthOfAmbiguousCharacters(t *testing.T) {
 	e.AppendMeasure(nil)
 	e.Feed([]byte("\x1b[1;4R“““““““"), func(Action) {})
 	if got := string(e.AppendRedraw(nil, nil)); !strings.Contains(got, "> “““““ \r““") {
-		t.Errorf("%q", got)
+		t.Errorf("AppendRedraw = %q, want the row wrapped after five quotation marks", got)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestNonASCIIInputOnNonUTF8TerminalIsReportedAsGarbled(t *testing.T) {
 	}
 	e.Feed([]byte("/nick xiao\r"), emit)
 	if last.Kind != Enter || last.Text != "/nick xiao" {
-		t.Errorf("%+v", last)
+		t.Errorf("the last action is %+v, want Enter with /nick xiao", last)
 	}
 }
 

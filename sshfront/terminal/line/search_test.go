@@ -120,16 +120,16 @@ func TestHistorySearchEndsOnEscOrTabOrWhenDraftIsReplaced(t *testing.T) {
 	feed("\x12lun\x1b")
 	e.FlushEsc()
 	if got := promptAndDraft(e); got != "> " {
-		t.Errorf("%q", got)
+		t.Errorf("the prompt and draft are %q, want an empty draft", got)
 	}
 	feed("\x12x")
 	e.SetDraft("not sent")
 	if got := promptAndDraft(e); got != "> not sent" {
-		t.Errorf("%q", got)
+		t.Errorf("the prompt and draft are %q, want the draft \"not sent\"", got)
 	}
 	feed("\x15\x12lun\t")
 	if got := promptAndDraft(e); got != "> lunch" {
-		t.Errorf("%q", got)
+		t.Errorf("the prompt and draft are %q, want the draft \"lunch\"", got)
 	}
 	feed("\x03\x12" + strings.Repeat("x", 2*maxWord))
 	if n := len(e.search.query); n != maxWord {

@@ -31,7 +31,7 @@ func TestMessageSelectionKeysEmitActionsAndPreserveDraft(t *testing.T) {
 
 func TestSelectionKeysAreIgnoredInPastedOrPipedInput(t *testing.T) {
 	const keys = "\x1b[1;3A\x0f\x1bp\x1bx"
-	emit := func(a Action) { t.Errorf("%+v", a) }
+	emit := func(a Action) { t.Errorf("the editor emitted %+v, want no action", a) }
 	New(80, 24).Feed([]byte("\x1b[200~"+keys+"\x1b[201~"), emit)
 	NewPlain().Feed([]byte(keys), emit)
 }

@@ -36,7 +36,7 @@ func TestNotificationTextIsTruncatedAndSanitized(t *testing.T) {
 			return unicode.In(r, unicode.Cc, unicode.Cf) || r == ';' || r == '<' || ascii && r > unicode.MaxASCII
 		}
 		if strings.ContainsFunc(got, bad) || len(got) > limit || !strings.HasSuffix(got, "...") {
-			t.Errorf("%q", got)
+			t.Errorf("the text is %q, want no unsafe character, at most %d bytes and an ellipsis", got, limit)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestZoneCacheStoresOnlyValidZones(t *testing.T) {
 	berlin, ok := z.lookup("Europe/Berlin")
 	again, _ := z.lookup("Europe/Berlin")
 	if !ok || berlin != again || berlin.String() != "Europe/Berlin" {
-		t.Fatalf("%v, %v, %v", berlin, again, ok)
+		t.Fatalf("lookup returned %v and then %v (found: %v), want the same Europe/Berlin twice", berlin, again, ok)
 	}
 	for _, none := range []string{"", "Local", ":Europe/Berlin", "Atlantis", "../etc/passwd", "/etc/localtime"} {
 		if got, ok := z.lookup(none); ok || got != time.UTC {

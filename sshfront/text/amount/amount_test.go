@@ -148,7 +148,7 @@ func TestParsersReturnValueOrPrintableErrorForAnyInput(t *testing.T) {
 		_, sizeErr := Size(typed)
 		_, numberErr := Number(typed)
 		if errorText := fmt.Sprint(spanErr, sizeErr, numberErr); d < 0 || strings.ContainsFunc(errorText, unicode.IsControl) {
-			t.Fatalf("%v, %q", d, errorText)
+			t.Fatalf("the duration is %v and the errors are %q, want no negative duration and no control character", d, errorText)
 		}
 		if spanErr == nil && d != 0 && d != Forever && Mention(typed) == "" {
 			t.Fatalf("%q is a span, and mentions none", typed)
@@ -177,7 +177,7 @@ func TestFlagsAcceptHumanReadableValues(t *testing.T) {
 	}
 	var n NumberFlag
 	if err := n.Set("1,000\r"); err != nil || n != 1000 {
-		t.Errorf("%d, %v", n, err)
+		t.Errorf("Set gave %d, %v, want 1000", n, err)
 	}
 	if span.Set("30") == nil || n.Set("many") == nil {
 		t.Error("a wrong value is taken")

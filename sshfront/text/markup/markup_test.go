@@ -120,12 +120,12 @@ func TestNonMarkupTextIsUnchanged(t *testing.T) {
 				rows = append(rows, l.Text)
 				for _, run := range l.Runs {
 					if run.Face&^(Faint|Code) != 0 {
-						t.Errorf("%q, %v: %q", in, m, describeLines([]Line{l}))
+						t.Errorf("%q in mode %v gives %q, want no face but faint and code", in, m, describeLines([]Line{l}))
 					}
 				}
 			}
 			if got := strings.Join(rows, "\n"); got != in {
-				t.Errorf("%q, %v: %q", in, m, got)
+				t.Errorf("%q in mode %v gives %q, want the text unchanged", in, m, got)
 			}
 		}
 	}
@@ -167,7 +167,7 @@ func TestTextWithoutMarkupIsRecognizedWithoutAllocating(t *testing.T) {
 	m := Mode{Emoji: true}
 	for _, s := range []string{"morning. the backup finished at four", "@alice the disk on n3 is at 80 %: look", "你好世界\nzwei"} {
 		if May(s, m) {
-			t.Errorf("%q", s)
+			t.Errorf("May(%q) = true, want false", s)
 		}
 		if n := testing.AllocsPerRun(10, func() { May(s, m) }); n > 0 {
 			t.Errorf("%q: %v allocations", s, n)

@@ -155,7 +155,7 @@ func TestParseIsSafeForConcurrentUse(t *testing.T) {
 		wg.Go(func() {
 			for range 200 {
 				if n, err := Parse("аLICE"); n != want || err != nil {
-					t.Errorf("%+v %v", n, err)
+					t.Errorf("Parse = %+v, %v, want %+v", n, err, want)
 				}
 			}
 		})
@@ -213,10 +213,10 @@ func BenchmarkParse(b *testing.B) {
 func TestRefusalOfLeadingDigitStatesCause(t *testing.T) {
 	for _, rest := range []string{strings.Repeat("中", 23), "中", "é"} {
 		if _, err := Parse("4" + rest); err == nil || !strings.Contains(err.Error(), "starts with a digit") {
-			t.Errorf("4%s: %v", rest, err)
+			t.Errorf("Parse(4%s) = %v, want the leading digit refused", rest, err)
 		}
 		if _, err := Parse(rest + "4"); err != nil {
-			t.Errorf("%s4: %v", rest, err)
+			t.Errorf("Parse(%s4) = %v, want no error", rest, err)
 		}
 	}
 	if _, err := Parse("4you"); err != nil {

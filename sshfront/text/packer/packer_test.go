@@ -103,7 +103,7 @@ func TestLongLineIsSplitAtSpaces(t *testing.T) {
 		}
 	}
 	if got, _ := packInChunks(t, strings.Repeat("word ", 30), 999, 20); !strings.HasSuffix(got[0], "word ") {
-		t.Errorf("%q", got)
+		t.Errorf("the messages are %q, want the first to end after a word", got)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestBlankTextProducesNoMessage(t *testing.T) {
 		}
 	}
 	if got, _ := packInChunks(t, "a\n\nb\n", 10, 1); !slices.Equal(got, []string{"a", "b"}) {
-		t.Errorf("%q", got)
+		t.Errorf("the messages are %q, want a and b", got)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestEndlessBlankTextIsRefused(t *testing.T) {
 	}
 	half := strings.Repeat("\n", maxBlank/2)
 	if got, err := packInChunks(t, half+"a"+half+"b"+half, MaxChunk, 1); err != nil || len(got) != 2 {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("the messages are %q, %v, want two", got, err)
 	}
 }
 

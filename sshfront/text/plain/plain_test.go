@@ -154,7 +154,7 @@ func FuzzDecoder(f *testing.F) {
 		}
 		got = strings.NewReplacer("\xfe", "", "\xff", "").Replace(got)
 		if !utf8.ValidString(got) || strings.ContainsFunc(got, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' }) {
-			t.Fatalf("%q", got)
+			t.Fatalf("the text is %q, want valid UTF-8 with no control character but line feeds and tabs", got)
 		}
 	})
 }

@@ -42,6 +42,6 @@ func TestCacheDistinguishesRepliesByQuote(t *testing.T) {
 	}
 	msg.QuoteBy, msg.Quote = "", "(deleted)"
 	if got := string(c.Message(nil, &st, msg, ' ', false)); strings.Contains(got, "Friday") {
-		t.Errorf("%q", got)
+		t.Errorf("Message = %q, want no quoted text", got)
 	}
 }

@@ -335,7 +335,7 @@ func TestEditedLabelIsUnaffectedByMessageMarkup(t *testing.T) {
 		}
 	}
 	if got := string(Message(nil, Style{Width: 60}, "", ' ', "bob", -1, strings.Repeat("word ", 9), "(edited)", false)); !strings.HasSuffix(got, " (edited)\n") || strings.Count(got, "\n") != 2 {
-		t.Errorf("%q", got)
+		t.Errorf("Message = %q, want two rows that end with (edited)", got)
 	}
 }
 
@@ -381,7 +381,7 @@ func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 	}
 	got := string(System(nil, Style{Width: 30}, "10:47", "Through:\n    "+command, true))
 	if want := "\n  Through:\n" + command + "\n"; !strings.HasSuffix(got, want) {
-		t.Errorf("%q", got)
+		t.Errorf("the output is %q, want it to end with %q", got, want)
 	}
 	code := Message(nil, Style{Width: 40}, "10:47", ' ', "bob", -1, "so:\n    "+command, "", false)
 	for row := range strings.Lines(string(code)) {

@@ -55,10 +55,10 @@ func TestTableCellsAreSanitized(t *testing.T) {
 		Bold:    func(row, col int) bool { return row == 0 && col == 1 },
 	}
 	if got := table.Text(0, false); got != "NAME    STATE\n[31m👩‍👧  up down\n" {
-		t.Errorf("%q", got)
+		t.Errorf("Text = %q, want aligned columns without bold", got)
 	}
 	if got := table.Text(0, true); got != "NAME    STATE\n[31m👩‍👧  \x1b[1mup down\x1b[0m\n" {
-		t.Errorf("%q", got)
+		t.Errorf("Text = %q, want aligned columns with the state in bold", got)
 	}
 }
 

@@ -34,13 +34,13 @@ func TestSplitHandlesQuotesEscapesAndApostrophes(t *testing.T) {
 
 func TestWordWithUnclosedQuoteIsReturnedVerbatimWithError(t *testing.T) {
 	if word, rest, err := Cut(` :'( so sad`); word != ":'(" || rest != "so sad" || !errors.Is(err, ErrQuote) {
-		t.Errorf("%q %q %v", word, rest, err)
+		t.Errorf("Cut = %q, %q, %v, want the word with its open quote, the rest and ErrQuote", word, rest, err)
 	}
 }
 
 func TestSplitProseKeepsTypographicQuotes(t *testing.T) {
 	if got, err := SplitProse(`read “this” 'a b'`); err != nil || !slices.Equal(got, []string{"read", "“this”", "a b"}) {
-		t.Errorf("%q %v", got, err)
+		t.Errorf("SplitProse = %q, %v, want three words, with only the straight quotes removed", got, err)
 	}
 }
 

@@ -69,10 +69,10 @@ func TestEveryInterfaceReportsThatRecipientHasLeft(t *testing.T) {
 	}
 	tea.Send(`{"do":"say","id":"1","to":"dave","text":"hi"}`)
 	if l := tea.WaitForEvent("refused"); !strings.Contains(l.Text, refusal) {
-		t.Errorf("%+v", l)
+		t.Errorf("the refusal is %+v, want %q", l, refusal)
 	}
 	tea.Send(`{"do":"say","id":"2","room":"#lobby","text":"dave: hi"}`)
 	if l := tea.WaitForEvent("done"); !strings.Contains(l.Text, note) {
-		t.Errorf("%+v", l)
+		t.Errorf("the response is %+v, want %q", l, note)
 	}
 }

@@ -28,7 +28,7 @@ func checkHereMentionIsRateLimited(s *fronttest.Fixture) {
 	v.AssertShown(answer)
 	s.Cluster.N1.View(func(st *fsm.State) {
 		if last := st.History().Last("#ops", 2); !last[0].Here || last[1].Here {
-			s.Errorf("%+v", last)
+			s.Errorf("the last messages are %+v, want only the first to alert the room", last)
 		}
 	})
 }

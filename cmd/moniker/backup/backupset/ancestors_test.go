@@ -52,7 +52,7 @@ func TestBackupFromLaterTermIsRejected(t *testing.T) {
 	b := newBackup("old", 1)
 	a := Ancestors{RecoverAuditText("recover", "old", 100, b.State.Term()-1)}
 	if err := a.CheckBackup(newBackup("new", 0).State, b); err != ErrDiverged {
-		t.Errorf("got %v", err)
+		t.Errorf("CheckBackup = %v, want ErrDiverged", err)
 	}
 }
 

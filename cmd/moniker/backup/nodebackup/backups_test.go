@@ -35,7 +35,7 @@ func TestSpoolFileIsUnlinkedAndRespectsDiskReserve(t *testing.T) {
 	}
 	defer spool.Close()
 	if _, err := spool.Write([]byte("x")); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("got %v", err)
+		t.Errorf("Write = %v, want ENOSPC", err)
 	}
 	if names, _ := filepath.Glob(f.Path("*spool*")); len(names) > 0 && runtime.GOOS != "windows" {
 		t.Errorf("a crash would leave %q", names)

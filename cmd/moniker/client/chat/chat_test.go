@@ -13,6 +13,6 @@ func TestNodeAtCapacityIsNotReportedAsUnreachable(t *testing.T) {
 	err := toCLIError(lang.English, &resume.NodeError{Node: "n1", Err: resume.DisconnectError("full")}, "")
 	var e *cli.Error
 	if !errors.As(err, &e) || e.Exit != cli.NoLeader || e.What != "No node accepts your login." || e.Do != "n1: full" {
-		t.Errorf("%#v", err)
+		t.Errorf("the error is %#v, want a refused login with the reason of n1", err)
 	}
 }

@@ -63,6 +63,6 @@ func TestLaterVariablesOverrideEnvironment(t *testing.T) {
 	keys.Close()
 	<-got.Keys
 	if got.Term != "xterm" || len(got.Env) != 1 || got.Env["TZ"] != "Asia/Tokyo" {
-		t.Errorf("%s, %v", got.Term, got.Env)
+		t.Errorf("the terminal is %s with the environment %v, want xterm with only TZ", got.Term, got.Env)
 	}
 }

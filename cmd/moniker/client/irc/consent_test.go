@@ -195,7 +195,7 @@ func TestUnfinishedBatchIsReportedOnQuit(t *testing.T) {
 	alice := n.dial(n.startBridge(&irc.Server{Cluster: n.clientConfig("alice"), OnUnsentLines: func(lines int) { unsent.Add(int64(lines)) }}))
 	alice.send("NICK alice", "USER u 0 * :u", "BATCH +x draft/multiline #lobby", "@batch=x PRIVMSG #lobby :begun", "QUIT")
 	if all := strings.Join(alice.readUntil("ERROR"), "\n"); !strings.Contains(all, "Not sent to #lobby: begun") {
-		t.Error(all)
+		t.Errorf("the client got %q, want the unsent text reported", all)
 	}
 	rig.Eventually(t, testTimeout, "the line is counted", func() bool { return unsent.Load() == 1 })
 }

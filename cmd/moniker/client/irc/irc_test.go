@@ -178,7 +178,7 @@ func TestRepliesReactionsAndDeletionsRespectClientCapabilities(t *testing.T) {
 	alice.sync("@+draft/reply="+question+" PRIVMSG #ops :yes", "@+draft/reply="+question+";+draft/react=:tada: TAGMSG #ops")
 	all := bob.expect(":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes (cc bob)", ":alice TAGMSG #ops")[1:]
 	if tagValue(all[0], "+reply") != question || tagValue(all[1], "+draft/react") != "🎉" {
-		t.Error(all)
+		t.Errorf("the client got %q, want a reply and then a reaction", all)
 	}
 	carol.expect(":bob PRIVMSG #ops :Friday?", ":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes")
 	bob.sendAndExpect("REDACT #ops "+tagValue(all[0], "msgid"), "FAIL REDACT REDACT_FORBIDDEN ...")
@@ -310,7 +310,7 @@ func TestSlashCommandsPreserveUserTextAndIndentWrappedOutput(t *testing.T) {
 	bob.sync("MONIKER msg alice :) hi", "PRIVMSG #ops :disk "+strings.Repeat("x", 290)+" Your key has expired")
 	alice.expect(":bob PRIVMSG alice ::) hi", ":bob PRIVMSG #ops :disk ...")
 	if all := alice.sync("MONIKER #ops search disk", "MONIKER context 1"); strings.Count(strings.Join(all, ""), "<bob> disk") != 2 {
-		t.Error(all)
+		t.Errorf("the client got %q, want bob's message from both search and context", all)
 	}
 	alice.sendAndExpect("MONIKER #ops raw", "NOTICE #ops :... #ops <bob> disk ", "NOTICE #ops :    x...", "NOTICE #ops :    has expired")
 }

@@ -229,7 +229,7 @@ func TestReactionToOwnDirectMessageIsEchoed(t *testing.T) {
 	for _, name := range []string{"+draft/react", "+draft/unreact"} {
 		echo := alice.sendAndExpect("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG BOB")[0]
 		if tagValue(echo, name) != "ok" || tagValue(echo, "+reply") != own {
-			t.Error(echo)
+			t.Errorf("the echo is %q, want the reaction and the ID of its message", echo)
 		}
 		bob.expect(":alice TAGMSG bob")
 	}

@@ -235,7 +235,7 @@ func TestAdvertisedLimitsAreCorrectForGuest(t *testing.T) {
 	_, address, _ := strings.Cut(lines[0], "!")
 	name, host, _ := strings.Cut(address, "@")
 	if len(name) != parseLimitToken(t, tokens, "USERLEN") || len(host) != parseLimitToken(t, tokens, "HOSTLEN") || tokens["TOPICLEN"] != "300" {
-		t.Error(out)
+		t.Errorf("the client got %q, want USERLEN and HOSTLEN to match the user, and a TOPICLEN of 300", out)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestLongUserhostReplyIsNotTruncated(t *testing.T) {
 	cluster := newScriptedNodeConfig(func(client.Request) string { return answerDone + `,"users":[` + users + `]` })
 	out, _ := sendAndHangUp(t, cluster, "USERHOST :"+strings.Join(numberedLines("user%d", 0, 50), " "))
 	if strings.Count(out, "=+user@guest-") != 50 {
-		t.Error(out)
+		t.Errorf("the client got %q, want 50 guests", out)
 	}
 }
 
@@ -281,7 +281,7 @@ func TestEveryRefusalHasReasonAndMatchingNumeric(t *testing.T) {
 				t.Errorf("%s, %s: no error has the reason:\n%s", line, code, out)
 			case found[1] == "400", found[1] == "404" && do == "say" && code != "unknown":
 			case !slices.Contains(meanings[found[1]], code), found[1] == "441" && do == "unban":
-				t.Errorf("%s, %s: %s", line, code, found[0])
+				t.Errorf("%s was refused with the code %s, which this numeric does not mean: %s", line, code, found[0])
 			}
 		}
 	}

@@ -191,7 +191,7 @@ func TestPassphraseIsNotRequestedAgainOnReconnect(t *testing.T) {
 	d := newTestDialer(t, u, dir, n.address, acceptNew, "IdentityFile "+writeFile(t, dir, "locked", privateKeyPEM(t, "a", "right")))
 	for range 2 {
 		if login, err := dialAndClose(t, d, n.address, n); login != "alice with a" {
-			t.Errorf("%q, %v", login, err)
+			t.Errorf("the login is %q, %v, want alice with key a", login, err)
 		}
 		d.Settle(n.address)
 	}

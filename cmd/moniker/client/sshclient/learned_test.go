@@ -94,7 +94,7 @@ func TestHostnameLearnedFromRemoteNodeMustNotResolveToLoopback(t *testing.T) {
 	d := newTestDialer(t, &fakePrompter{}, t.TempDir(), "chat")
 	d.learned = []*host{(&referringNode{host: d.hostByName("chat"), key: testPublicKey("host")}).newLearnedHost("localhost:" + n.port)}
 	if _, err := d.Dial(t.Context(), "localhost:"+n.port); err == nil || err.Error() != "is no address of a node" {
-		t.Errorf("got %v", err)
+		t.Errorf("Dial = %v, want the address refused as no node's", err)
 	}
 }
 

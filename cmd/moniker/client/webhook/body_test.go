@@ -84,7 +84,7 @@ func TestConcurrentSlowPostsAreAllRead(t *testing.T) {
 			for range c.posts {
 				senders.Go(func() {
 					if got := s.post(c.blanks, pause); got != "a" {
-						t.Error(got)
+						t.Errorf("the post got %q, want its text accepted", got)
 					}
 				})
 			}
@@ -105,7 +105,7 @@ func TestStalledUploadDoesNotBlockOtherLargePostsForever(t *testing.T) {
 		s := startEchoServer(t)
 		for range maxLargeBodies + 1 {
 			if got := s.post(2*smallBody, time.Hour); !strings.Contains(got, "incomplete") {
-				t.Errorf("got %q", got)
+				t.Errorf("the post got %q, want it refused as incomplete", got)
 			}
 		}
 		synctest.Sleep(time.Second) // net/http waits before it closes a connection whose request it has not read

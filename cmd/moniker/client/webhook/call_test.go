@@ -65,7 +65,7 @@ func TestCallBeginsWithPostThatCalls(t *testing.T) {
 	}
 	want := []content{{text: "a"}, {text: "b"}, {text: "c\nd\ne", calls: true}, {text: "f\ng\nh", calls: true}, {text: "i"}}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %#v", got)
+		t.Errorf("the messages are %#v, want %#v", got, want)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestTruncatedPostStillCalls(t *testing.T) {
 	runWithFixture(t, func(f *fixture) {
 		sent := f.postAndRecord("", `{"text":"`+strings.Repeat(`a\n`, 100)+`<!channel>"}`)
 		if len(sent) != maxMessagesPerPost || sent[0] != (content{text: "@all a\na", calls: true}) {
-			f.Errorf("got %#v", sent)
+			f.Errorf("the webhook sent %#v, want %d messages, of which the first calls", sent, maxMessagesPerPost)
 		}
 	})
 }

@@ -96,7 +96,7 @@ func TestUnknownChannelIsQueuedInOrderDuringOutage(t *testing.T) {
 			senders.Go(func() {
 				w := f.send(f.Context(), fmt.Sprintf(`{"text":"%d","channel":"#general"}`, i))
 				if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "The post waits") {
-					f.Errorf("got %d %q", w.Code, w.Body)
+					f.Errorf("the response is %d %q, want 503 and that the post waits", w.Code, w.Body)
 				}
 			})
 			synctest.Wait()
@@ -160,7 +160,7 @@ func TestStormWithUnknownChannelSharesQueries(t *testing.T) {
 		for i := range 100 {
 			senders.Go(func() {
 				if room, err := choose(f.handler.chooser, fmt.Sprint("#team", i)); room != "#ops" {
-					f.Errorf("got %q, %v", room, err)
+					f.Errorf("the chosen room is %q, %v, want #ops", room, err)
 				}
 			})
 			synctest.Wait()

@@ -240,6 +240,6 @@ func TestSlackTablesAndFallbackTextsAreRendered(t *testing.T) {
 	text, err := readBody(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":""},{"type":"raw_text","text":"b"}]]}],
 		"attachments":[{"fallback":"c","footer":"d"}]}`, "")
 	if text != "a |  | b\nc\nd" {
-		t.Errorf("%q, %v", text, err)
+		t.Errorf("the text is %q, %v, want the main text, the fallback and the footer on a line each", text, err)
 	}
 }

@@ -60,7 +60,7 @@ func TestOpenLocksDataDirExclusively(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Open(f.Dir(), Demo); err == nil || !strings.Contains(err.Error(), "a running demo (pid") {
-		t.Errorf("got %v", err)
+		t.Errorf("Open = %v, want an error that names the running demo", err)
 	}
 	again.Close()
 	if _, ok := PID(f.Dir()); ok {
@@ -168,7 +168,7 @@ func TestDamagedFilesAreReportedAndLeftUnchanged(t *testing.T) {
 				_, err = f.Keys()
 			}
 			if err == nil || !strings.HasPrefix(err.Error(), path+" is damaged: ") || !strings.Contains(err.Error(), c.reason) {
-				t.Errorf("got %v", err)
+				t.Errorf("the error is %v, want the file reported as damaged with %q", err, c.reason)
 			}
 			if e := new(cli.Error); !errors.As(err, &e) || e.Do != store.JoinAnew {
 				t.Errorf("the advice is not to replace the node: %q", e.Do)
@@ -236,7 +236,7 @@ func TestWriteIsAtomic(t *testing.T) {
 		t.Error("a data directory was replaced by a file")
 	}
 	if err := f.Write("absent/x", []byte("new")); err == nil || !strings.Contains(err.Error(), "cannot write "+f.Path("absent/x")+": no such file or directory.") {
-		t.Errorf("got %v", err)
+		t.Errorf("Write = %v, want an error that names the path and the cause", err)
 	}
 	if err := f.Write("x", []byte("new")); err != nil {
 		t.Fatal(err)
@@ -255,7 +255,7 @@ func TestLargeFileIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := f.Read("x"); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
-		t.Errorf("got %v", err)
+		t.Errorf("Read = %v, want the file refused as larger than 1 MiB", err)
 	}
 }
 
@@ -314,7 +314,7 @@ func TestNodeConfigFileMayHaveBOMAndCRLF(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r, ok, err := ReadRecord(dir); err != nil || !ok || r.Name != "n1" {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("ReadRecord = %+v, %v, want the record of n1", r, err)
 	}
 }
 

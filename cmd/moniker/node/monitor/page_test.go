@@ -52,7 +52,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 func (n *fakeNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 	t.Helper()
 	if out := n.log.Commit(from, c); out.Answers[0].Code != fsm.OK {
-		t.Fatalf("%T: %+v", c, out)
+		t.Fatalf("Commit(%T) = %+v, want OK", c, out)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 func TestStatusPageMarksLaggingNode(t *testing.T) {
 	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, Lag: time.Minute}}})
 	if v.Up != 1 || v.Nodes[0].State != "behind" || v.Nodes[0].Up {
-		t.Errorf("%+v", v)
+		t.Errorf("statusView = %+v, want n1 shown as behind, but counted as up", v)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestStatusPageShowsNodes(t *testing.T) {
 		{Name: "n2", State: "unreachable", Voter: true, Sessions: "-", Applied: "-"},
 	}
 	if len(v.Nodes) != 2 || v.Nodes[0] != want[0] || v.Nodes[1] != want[1] || v.Up != 1 || v.Voters != 2 || v.Sessions != "2" {
-		t.Errorf("%+v", v)
+		t.Errorf("the view is %+v, want the nodes %+v, 1 of 2 voters up and 2 sessions", v, want)
 	}
 }
 

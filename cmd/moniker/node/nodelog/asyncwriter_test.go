@@ -34,7 +34,7 @@ func TestAsyncWriterCountsDroppedLines(t *testing.T) {
 		}
 		// The notice about lost lines must be written even though no further line is logged.
 		if got := <-reader; got != "(3 lines lost here: the output was blocked)\n" {
-			t.Errorf("got %q", got)
+			t.Errorf("the next line is %q, want a report of 3 lost lines", got)
 		}
 		if err := o.Close(nil); err != nil {
 			t.Error(err)

@@ -39,7 +39,7 @@ func TestSecondAlertRingsMinuteAfterFirst(t *testing.T) {
 		f.expectWithin(58 * time.Second)
 		pushes := f.requestsWithin(4 * time.Second)
 		if len(pushes) != 1 || pushes[0].fields["priority"] != "5" || pushes[0].fields["message"] != "#ops alerts: the database is down" {
-			f.Errorf("got %v", pushes)
+			f.Errorf("the pushes are %v, want one call with priority 5", pushes)
 		}
 	})
 }

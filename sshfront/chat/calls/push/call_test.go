@@ -46,7 +46,7 @@ func TestCallIsPushedAtOnceBesideOtherPushes(t *testing.T) {
 		at := f.call("bob", "#ops", "db2 is dwon")
 		pushes := f.requestsWithin(atOnce)
 		if len(pushes) != 1 {
-			f.Fatalf("got %v", pushes)
+			f.Fatalf("the pushes are %v, want one", pushes)
 		}
 		f.AssertEqual("fields", pushes[0].fields, map[string]string{
 			"topic": "topic-of-alice", "title": "moniker", "message": "#ops bob: db2 is dwon", "priority": "5",
@@ -66,7 +66,7 @@ func TestDirectCallRingsOnePhoneOnceAMinute(t *testing.T) {
 		callAlice()
 		pushes := f.requestsWithin(atOnce)
 		if len(pushes) != 1 {
-			f.Fatalf("got %v", pushes)
+			f.Fatalf("the pushes are %v, want one", pushes)
 		}
 		f.AssertEqual("fields", pushes[0].fields, map[string]string{
 			"topic": "topic-of-alice", "title": "moniker", "message": "bob calls you.", "priority": "5",
@@ -135,7 +135,7 @@ func TestCallKeepsDefaultRateOfNtfy(t *testing.T) {
 		f.callUsers(80)
 		f.Wait(3 * time.Minute)
 		if c := f.server.Srv.Counts(); c.PushesSent != 80 || c.PushesFailed > 16 {
-			f.Errorf("%+v", c)
+			f.Errorf("the counts are %+v, want 80 sent pushes and at most 16 failed", c)
 		}
 	})
 }
@@ -270,7 +270,7 @@ func TestCallThatIsDeniedIsRepeatedAFewTimes(t *testing.T) {
 		f.expectWithin(59 * time.Second)
 		f.AssertEqual("after a minute", len(f.requestsWithin(time.Minute)), 3)
 		if c := f.server.Srv.Counts(); c.PushesSent != 1 || c.PushesFailed != 1 {
-			f.Errorf("%+v", c)
+			f.Errorf("the counts are %+v, want one sent push and one failed", c)
 		}
 	})
 }

@@ -25,6 +25,6 @@ func TestTerminalIsAskedOnceForItsBackground(t *testing.T) {
 	p.Type("/2e2e\x1b\\llo\r")
 	p.WaitForText("hello")
 	if out := p.Out.String(); strings.Contains(out, "rgb") || strings.Count(out, line.AskBackground) != 1 {
-		t.Errorf("%q", out)
+		t.Errorf("the output is %q, want one query for the background, and no echo of its answer", out)
 	}
 }

@@ -60,7 +60,7 @@ func TestTerminalResumesAfterClientStall(t *testing.T) {
 		}
 	}
 	if n := h.Srv.Counts(); n.Evicted != 0 {
-		t.Errorf("%+v", n)
+		t.Errorf("the counts are %+v, want no eviction", n)
 	}
 }
 
@@ -101,7 +101,7 @@ func TestStalledClientIsEvictedAfterHoldTimeout(t *testing.T) {
 		tap.Pause()
 		fakecluster.WaitUntil(t, "in grace", func() bool { return w.NickStatus("alice").State == lease.Grace })
 		if n := h.Srv.Counts(); n.Connections != 1 {
-			t.Errorf("%+v", n)
+			t.Errorf("the counts are %+v, want one connection", n)
 		}
 		fakecluster.WaitUntil(t, "given up", func() bool { return h.Srv.Counts().EvictedSilent == 1 })
 	})
