@@ -2,9 +2,7 @@ package integrity
 
 import (
 	"context"
-	"hash/crc32"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,19 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
-	"moniker/cluster/internal/peer"
 	"moniker/fsm/id"
-	"moniker/fsm/wire"
 )
 
 const (
 	witnessKey          = "moniker.witness" // stable store key for the applied indexes of other nodes
 	witnessSaveInterval = time.Minute       // how often the indexes are saved if they have changed
 )
-
-// sumName marks the checksum of the saved indexes. It has the form of one more node, and older data lacks it. It comes
-// first, so that damage to an index cannot hide it.
-const sumName id.Node = "crc32"
 
 // Witness remembers the newest entry that each other node is known to have applied. Such
 // an entry is committed and was on that node's disk. If the node's data ends before it,
@@ -40,25 +32,12 @@ type Witness struct {
 // NewWitness returns a Witness initialized with the indexes saved in the stable store. It drops them if they are damaged,
 // because a wrong index would stop a healthy node.
 func NewWitness(stable raft.StableStore, log hclog.Logger) *Witness {
-	applied := map[id.Node]id.Index{}
-	err := peer.ReadPerNodeValues(stable, witnessKey, func(node id.Node, d *wire.Decoder) { applied[node] = id.Index(d.Uint()) })
-	sum, hasSum := applied[sumName]
-	delete(applied, sumName)
-	if err != nil || (hasSum && sum != id.Index(crc32.ChecksumIEEE(encodeIndexes(applied)))) {
+	applied, intact := readWitnessRecord(stable)
+	if !intact {
 		log.Warn("ignoring what raft.db records of the other nodes' progress, because it is damaged: check this node's disk")
 		clear(applied)
 	}
 	return &Witness{stable: stable, applied: applied}
-}
-
-// encodeIndexes encodes the applied indexes of nodes, always in the same order.
-func encodeIndexes(applied map[id.Node]id.Index) []byte {
-	var e wire.Encoder
-	for _, node := range slices.Sorted(maps.Keys(applied)) {
-		e.String(string(node))
-		e.Uint(uint64(applied[node]))
-	}
-	return e.Bytes()
 }
 
 // Record records that a node has applied an entry.
@@ -81,15 +60,14 @@ func (w *Witness) appliedIndex(node id.Node) id.Index {
 func (w *Witness) save(member func(id.Node) bool) error {
 	w.mu.Lock()
 	maps.DeleteFunc(w.applied, func(node id.Node, _ id.Index) bool { return !member(node) })
-	indexes := encodeIndexes(w.applied)
+	record := encodeWitnessRecord(w.applied)
 	changed := w.unsaved
 	w.unsaved = false
 	w.mu.Unlock()
 	if !changed {
 		return nil
 	}
-	sum := encodeIndexes(map[id.Node]id.Index{sumName: id.Index(crc32.ChecksumIEEE(indexes))})
-	return w.stable.Set([]byte(witnessKey), append(sum, indexes...))
+	return w.stable.Set([]byte(witnessKey), record)
 }
 
 // AppliedIndexes returns the newest entry that each other node is known to have applied.

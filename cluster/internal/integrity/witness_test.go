@@ -46,8 +46,22 @@ func TestFlippedBitMakesWitnessAccuseNoNode(t *testing.T) {
 	}
 }
 
+func TestWitnessRecordBytesAreStable(t *testing.T) {
+	const want = "\x05crc32\xb2\xa0\xbc\xa6\x04" + "\x02n2\x07" + "\x02n3\xac\x02"
+	stable := raft.NewInmemStore()
+	w := NewWitness(stable, hclog.NewNullLogger())
+	w.Record("n3", 300)
+	w.Record("n2", 7)
+	if err := w.save(func(id.Node) bool { return true }); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := stable.Get([]byte(witnessKey)); string(got) != want {
+		t.Errorf("the stored record is %q, want %q", got, want)
+	}
+}
+
 func TestWitnessReadsIndexesWithoutChecksum(t *testing.T) {
 	if got := readWitness(t, []byte("\x02n2\x07")); !maps.Equal(got, map[id.Node]id.Index{"n2": 7}) {
-		t.Errorf("it reads %v", got)
+		t.Errorf("it reads %v, want entry 7 for n2", got)
 	}
 }
