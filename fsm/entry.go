@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -12,7 +13,13 @@ import (
 // MaxBatch is the largest number of commands in an entry.
 const MaxBatch = 256
 
-const entryVersion = 1
+const (
+	entryVersion = 1
+
+	// minProposalBytes is the size of the shortest encoded proposal. It has one byte for the kind, 8 for the
+	// incarnation, and at least one each for the number and for the length of the payload.
+	minProposalBytes = 1 + 8 + 1 + 1
+)
 
 // ErrDamaged is the error for a log entry whose checksum does not match, which indicates disk or memory corruption.
 // Entries carry a checksum because bbolt, which stores the Raft log, does not checksum its data.
@@ -60,20 +67,22 @@ func EncodeEntry(dst []byte, s Stamp, count int, body []byte) []byte {
 	s.serialize(e.Coder())
 	e.Uint(uint64(count))
 	e.Raw(body)
-	sum := crc32.Checksum(e.Bytes()[start:], crc32.MakeTable(crc32.Castagnoli))
-	e.Raw([]byte{byte(sum >> 24), byte(sum >> 16), byte(sum >> 8), byte(sum)})
-	return e.Bytes()
+	return binary.BigEndian.AppendUint32(e.Bytes(), entryChecksum(e.Bytes()[start:]))
+}
+
+// entryChecksum returns the CRC-32C that follows the other bytes of an entry.
+func entryChecksum(data []byte) uint32 {
+	return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
 }
 
 // DecodeEntry reads an entry. It returns an error if the entry is damaged, malformed, or
 // holds a command that this version does not know (UnknownKind).
 func DecodeEntry(data []byte) (Entry, error) {
-	if len(data) < 5 || len(data) > MaxEntry {
+	if len(data) <= crc32.Size || len(data) > MaxEntry {
 		return Entry{}, fmt.Errorf("fsm: an entry of %d bytes", len(data))
 	}
-	body, tail := data[:len(data)-4], data[len(data)-4:]
-	sum := uint32(tail[0])<<24 | uint32(tail[1])<<16 | uint32(tail[2])<<8 | uint32(tail[3])
-	if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
+	body, sum := data[:len(data)-crc32.Size], data[len(data)-crc32.Size:]
+	if entryChecksum(body) != binary.BigEndian.Uint32(sum) {
 		return Entry{}, ErrDamaged
 	}
 	d := wire.NewDecoder(body)
@@ -82,7 +91,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 	}
 	var e Entry
 	e.Stamp.serialize(d.Coder())
-	n := d.Count(MaxBatch, 11)
+	n := d.Count(MaxBatch, minProposalBytes)
 	e.Proposals = make([]Proposal, 0, n)
 	for range n {
 		p := DecodeProposal(d)
