@@ -33,11 +33,13 @@ func (c SetSecret) serializeFields(x *wire.Coder) Command {
 
 func (c SetSecret) run(t *tx) Answer {
 	s, had := t.members.Secret()
+	// A secret that was inherited from the previous epoch is always replaced, even by itself. It thereby becomes this
+	// epoch's secret, which a node's First can no longer override.
+	setInThisEpoch := had && !s.Inherited
 	switch {
-	case s.Inherited:
-	case had && s.Fingerprint == c.Fingerprint:
+	case setInThisEpoch && s.Fingerprint == c.Fingerprint:
 		return Answer{Code: OK}
-	case had && c.First:
+	case setInThisEpoch && c.First:
 		return refuse(Exists)
 	}
 	at := t.members.SetSecret(t.Turn, c.Fingerprint, c.By)
