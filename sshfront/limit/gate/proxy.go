@@ -105,7 +105,8 @@ func (c *ProxiedConn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Socket returns the underlying connection if nc is a *Conn, and nc otherwise. Callers use it to set socket options.
+// Socket returns the underlying connection if nc is a *ProxiedConn, and nc otherwise. Callers use it to set socket
+// options.
 func Socket(nc net.Conn) net.Conn {
 	if c, ok := nc.(*ProxiedConn); ok {
 		return c.Conn

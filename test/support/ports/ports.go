@@ -54,7 +54,7 @@ func reserveFromIndex(startIndex int) (base int, release func(), err error) {
 		}
 		lock.Close()
 	}
-	return 0, nil, fmt.Errorf("ports: none of %d rows between %d and %d is free", numBlocks, low, high)
+	return 0, nil, fmt.Errorf("ports: none of %d blocks between %d and %d is free", numBlocks, low, high)
 }
 
 // blockBasePort returns the first port of block n.

@@ -26,7 +26,7 @@ func TestPortRangesDoNotOverlap(t *testing.T) {
 		for i := range BlockSize {
 			for _, port := range []int{blockBasePort(n) + i, blockBasePort(n) + PeerOffset + i} {
 				if port < low || port >= high || used[port] {
-					t.Fatalf("row %d has port %d", n, port)
+					t.Fatalf("block %d has port %d", n, port)
 				}
 				used[port] = true
 			}
@@ -75,7 +75,7 @@ func TestReservationSkipsBlockThatHasAPortInUse(t *testing.T) {
 		}
 		got, release, err := reserveFromIndex(n)
 		if err != nil || got == blockBasePort(n) {
-			t.Errorf("row %d was given out although a port %d above is in use: %v", got, above+2, err)
+			t.Errorf("block %d was given out although a port %d above is in use: %v", got, above+2, err)
 		}
 		release()
 		l.Close()
