@@ -78,11 +78,11 @@ func (t *tx) lastEvent() id.Event { return id.Event{Index: t.Index, Sub: uint32(
 // evicted, it also records a low watermark.
 func (t *tx) seedArchive(at id.Event) {
 	t.changes.Begins, t.changes.Seed = true, t.Logs()
-	if oldest, full := t.HistoryBegins(); full {
+	if oldest, full := t.OldestMessage(); full {
 		t.archiveErasure(archival.Erasure{Version: at, Through: oldest.ID.Previous()})
 	}
 	for _, l := range t.changes.Seed {
-		if t.HistoryCut(l.Place, id.Event{}) { // each watermark gets a distinct version, because a node that copies the archive pages through it by version
+		if t.MayHaveEvictedMessages(l.Place, id.Event{}) { // each watermark gets a distinct version, because a node that copies the archive pages through it by version
 			watermark := l.Messages[0].ID.Previous()
 			t.archiveErasure(archival.Erasure{Version: watermark, Place: l.Place, Through: watermark})
 		}

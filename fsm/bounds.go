@@ -47,16 +47,16 @@ func (s *State) historyLimits() history.Limits {
 	}
 }
 
-// HistoryBegins returns the oldest in-memory message across all places, and whether the global history limits may
+// OldestMessage returns the oldest in-memory message across all places, and whether the global history limits may
 // have evicted older messages.
-func (s *State) HistoryBegins() (oldest history.Message, full bool) {
-	return s.history.Begins(s.historyLimits())
+func (s *State) OldestMessage() (oldest history.Message, full bool) {
+	return s.history.OldestMessage(s.historyLimits())
 }
 
-// HistoryCut reports whether the history limits may have evicted messages of a place that are newer than the given
-// event. It returns false for a place that has no messages left.
-func (s *State) HistoryCut(place string, after id.Event) bool {
-	return s.history.Cut(place, after, s.historyLimits())
+// MayHaveEvictedMessages reports whether the history limits may have evicted messages of a place that are newer than
+// the given event. It returns false for a place that has no messages left.
+func (s *State) MayHaveEvictedMessages(place string, after id.Event) bool {
+	return s.history.MayHaveEvicted(place, after, s.historyLimits())
 }
 
 func (s *State) ownerLogLimits() boundedlog.Limits {

@@ -95,7 +95,7 @@ func (t *tx) clearUserMessages(name string, who id.Identity, by room.Actor, coun
 		return refuse(BadName)
 	}
 	r, _ := t.rooms.Room(name)
-	at := emit(max(counted, uint64(t.history.Said(name, who))))
+	at := emit(max(counted, uint64(t.history.CountFrom(name, who))))
 	t.history.Remove(t.Turn, name, func(m *history.Message) bool { return m.From == who })
 	t.archiveErasure(archival.Erasure{Version: at, Place: name, Who: who, After: r.Made, Through: at})
 	return okWithEvent(at)

@@ -129,21 +129,21 @@ func (t *Table) Find(place string, at id.Event) (m Message, ok bool) {
 // Over reports whether the messages of all places together exceed the limits.
 func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.logLimits()) }
 
-// Cut reports whether the history limits may have evicted any of the place's messages that are newer than the given
-// event. It always returns false for a place that has no messages. To learn whether such a place may have lost
-// messages, use Table.Begins.
-func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
+// MayHaveEvicted reports whether the history limits may have evicted any of the place's messages that are newer than
+// the given event. It always returns false for a place that has no messages. To learn whether such a place may have
+// lost messages, use Table.OldestMessage.
+func (t *Table) MayHaveEvicted(place string, after id.Event, lim Limits) bool {
 	inMemory := t.Last(place, math.MaxInt)
 	if len(inMemory) == 0 || !inMemory[0].ID.After(after) {
 		return false
 	}
-	oldest, full := t.Begins(lim)
+	oldest, full := t.OldestMessage(lim)
 	return t.Full(place, lim.logLimits(), lim.maxCost()) || (full && oldest.ID.After(after))
 }
 
-// Begins returns the oldest message across all places, and reports whether the total limits may have evicted older
-// messages.
-func (t *Table) Begins(lim Limits) (oldest Message, full bool) {
+// OldestMessage returns the oldest message across all places, and reports whether the total limits may have evicted
+// older messages.
+func (t *Table) OldestMessage(lim Limits) (oldest Message, full bool) {
 	return t.Oldest(lim.logLimits(), lim.maxCost())
 }
 
@@ -163,8 +163,8 @@ func (t *Table) Replace(tn *turn.Turn, place string, m Message, lim Limits) (emp
 	return t.Log.Replace(tn, place, m, lim.logLimits())
 }
 
-// Said returns the number of undeleted in-memory messages that an identity has posted in a place.
-func (t *Table) Said(place string, who id.Identity) (n int) {
+// CountFrom returns the number of undeleted in-memory messages that an identity has posted in a place.
+func (t *Table) CountFrom(place string, who id.Identity) (n int) {
 	for _, m := range t.Last(place, math.MaxInt) {
 		if m.From == who && !m.Deleted() {
 			n++

@@ -146,7 +146,7 @@ func TestDeleteByNickSkipsMessagesOfFormerOwner(t *testing.T) {
 	w.wantAnswer("alice", "/delete bob", "bob has no message in #ops that can be found.")
 	w.wantAnswer("alice", "/delete bob all", "bob has no message in #ops that can be found.")
 	w.mustConfirm("alice", "/delete robert all")
-	if left := w.State.History().Said("#ops", identityOf("bob")); left > 0 {
+	if left := w.State.History().CountFrom("#ops", identityOf("bob")); left > 0 {
 		t.Errorf("%d messages are left", left)
 	}
 }

@@ -85,7 +85,7 @@ func (c *company) checkAllAreBack() {
 		c.require(now.names[who] == l.nick && who == c.accounts[l.nick], "%v logs in to the account %q of %q", l, who, now.names[who])
 		c.require(now.operators[who] == c.operators[l.nick], "%s has lost or gained operator rights", l.nick)
 		if l.nick != "newcomer" {
-			c.require(s.History().Said("#lobby", who) == 1 && s.Rooms().In("#lobby", who), "%s has lost a message or a room", l.nick)
+			c.require(s.History().CountFrom("#lobby", who) == 1 && s.Rooms().In("#lobby", who), "%s has lost a message or a room", l.nick)
 			c.require(s.Profiles().OfUser(who).PushTopic == "phone-of-"+l.nick, "the phone of %s is not subscribed", l.nick)
 		}
 	}

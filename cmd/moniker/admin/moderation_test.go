@@ -68,7 +68,7 @@ func TestMessageDeleteRemovesAllMessagesOfUser(t *testing.T) {
 	}
 	expectExactOutput(t, f.run(0, "message delete mallory --yes"), 0, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
 	expectExactOutput(t, f.run(0, "message delete mallory --yes --room lobby --json"), 0, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
-	if n := f.State.History().Said("#lobby", mallory); n != 0 {
+	if n := f.State.History().CountFrom("#lobby", mallory); n != 0 {
 		t.Errorf("%d are left", n)
 	}
 }

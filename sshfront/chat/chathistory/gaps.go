@@ -98,7 +98,7 @@ func (r Reader) FirstMessageAfterGap(g Gap) history.Message {
 // no message is retained.
 func (r Reader) historyStart(after id.Event, since id.Wall) (oldest history.Message, gaps []Gap) {
 	cut := false
-	r.View(func(st *fsm.State) { oldest, cut = st.HistoryBegins() })
+	r.View(func(st *fsm.State) { oldest, cut = st.OldestMessage() })
 	if !oldest.ID.IsZero() && (!oldest.ID.After(after) || oldest.Wall <= since) {
 		return history.Message{}, nil
 	}

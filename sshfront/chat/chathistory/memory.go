@@ -100,7 +100,7 @@ func (v *memoryView) addSpan(st *fsm.State, s archival.Span) {
 		v.markIncomplete(st, after)
 	default:
 		v.completeFrom = v.completeFrom.Max(before)
-		if st.HistoryCut(s.Place, after) {
+		if st.MayHaveEvictedMessages(s.Place, after) {
 			v.watermarks = append(v.watermarks, archival.Watermark{Place: s.Place, Through: before.Previous()})
 		}
 	}
@@ -123,7 +123,7 @@ func (v *memoryView) addLog(l archival.Log) {
 // markIncomplete records that a place has no messages in memory, but may have had messages after the given event.
 func (v *memoryView) markIncomplete(st *fsm.State, after id.Event) {
 	v.completeFrom = maxEvent()
-	if oldest, full := st.HistoryBegins(); full && oldest.ID.After(after.Next()) {
+	if oldest, full := st.OldestMessage(); full && oldest.ID.After(after.Next()) {
 		if watermark := (archival.Watermark{Through: oldest.ID.Previous()}); !slices.Contains(v.watermarks, watermark) {
 			v.watermarks = append(v.watermarks, watermark)
 		}

@@ -125,7 +125,7 @@ func (t *Timeline) changeCandidates(reader chathistory.Reader, known screen.Mark
 		if t.user.Client().Reads(st, known.Place) {
 			newer = len(st.History().After(known.Place, known.At))
 			last = st.History().Last(known.Place, newer+maxPrinted)
-			cut = len(last) < newer+maxPrinted && st.HistoryCut(known.Place, id.Event{})
+			cut = len(last) < newer+maxPrinted && st.MayHaveEvictedMessages(known.Place, id.Event{})
 		}
 	})
 	if known.Place != t.Place || newer == 0 || !cut {
