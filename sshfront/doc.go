@@ -105,30 +105,16 @@
 //     terminal loses its connection and a bot loses its channel.
 //   - Everything that a client controls is limited: connections (in total and per address), handshakes, requests, key
 //     exchanges, sizes and input. A client that exceeds a limit gets a message that says so.
+//   - A read is limited in size and in time, and a long list holds the state's lock for only one part at a time. See the
+//     packages chathistory and lookup.
+//   - A read position advances only after the client has confirmed the output, and never past a message for the user
+//     that they have not seen. See package reading.
 //   - Serve returns only after all its goroutines have exited.
 //
 // # Out of scope
 //
 // The package knows nothing about Raft, leaders, other nodes (except their addresses) or what an admin command does.
 // It accesses the cluster through host.Cluster, which the program provides.
-//
-// # Bounds on reads
-//
-//   - A login, entering a room, /mentions and /rooms read up to 2 MiB of unread messages from the archive. The rest
-//     of the current room and of DMs follows in steps of that size. "/mentions more" takes 16 steps or 2 s.
-//   - /history reads up to 1,000 messages or 256 KiB. Exec commands and bots read one page at a time.
-//   - If the archive does not answer in 5 s, a page has only the messages in memory, and reports the others as
-//     unavailable.
-//   - Lists hold the state's lock for one group of sessions or 500 records at a time.
-//   - Tab completion visits at most 5,000 members, and the sessions in larger rooms. Once the cluster knows over 500
-//     users, it counts as a read in the rate limit. The Crowd benchmarks of package slash measure lists and
-//     completion.
-//
-// # Read positions
-//
-// A read position advances only after the client has confirmed the bytes, and never past a message for the user that
-// they have not seen. The screen counts rows to know whether a key was pressed while such a message was visible.
-// After a resize or a failover it cannot know, so it repeats the message.
 //
 // # Files
 //

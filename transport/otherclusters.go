@@ -17,7 +17,8 @@ import (
 
 // clusterALPNPrefix is the prefix of a pseudo-protocol name with which a dialling node sends its cluster ID in ALPN.
 // The server never selects this name. The server cannot read the ID from the client's certificate instead, because a
-// node that reaches another cluster aborts the handshake before sending its certificate.
+// node that reaches another cluster aborts the handshake before sending its certificate. Without the ID, another cluster
+// would look like a member that expects a different member at this address.
 const clusterALPNPrefix = "moniker-cluster:"
 
 // Caller describes a remote node that dialled the local address expecting a different node, usually a member of

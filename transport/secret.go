@@ -16,7 +16,8 @@ const secretRounds = 1 << 16
 
 // SecretToken derives a join token from the secret that all nodes of a cluster share. A node proves knowledge of this
 // token in the same way as for a one-time token. Unlike a one-time token, it is derived by each node from the node's
-// own configuration, and the cluster stores only its Fingerprint.
+// own configuration, and the cluster stores only its Fingerprint. The derivation uses PBKDF2, because an operator may
+// choose a guessable secret.
 func SecretToken(secret string) (JoinToken, error) {
 	key, err := pbkdf2.Key(sha256.New, secret, []byte("moniker shared secret v1"), secretRounds, sha256.Size)
 	if err != nil {

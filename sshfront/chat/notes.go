@@ -73,7 +73,8 @@ func (a Actor) absentMentionNotes(m, before history.Message) string {
 }
 
 // mentionCandidates returns the users whom a message replies to or addresses, followed by the room's members under
-// each of their nicknames that occurs in the text. It omits the members if there are too many.
+// each of their nicknames that occurs in the text. It omits the members if there are too many, so that in a large room
+// only the forms "bob:" and "@bob" cause a note.
 func (a Actor) mentionCandidates(m history.Message) (all []mentionCandidate) {
 	addressed := mention.AddressedNames(m.Text, maxAddressed)
 	text := match.Fold(m.Text) // outside the lock

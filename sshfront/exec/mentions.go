@@ -18,7 +18,8 @@ nothing as read. With --after it shows those after ID, read or not. A line has
 the ID, the time in UTC, the room or "private", the author and the text. It does
 not make you appear connected.`
 
-// printMentions prints the direct messages and mentions that are addressed to the user, across all places.
+// printMentions prints the direct messages and mentions that are addressed to the user, across all places. It omits
+// the user's own messages, so that a script never answers itself. With -f it does not follow edits.
 func (c command) printMentions() int {
 	return (&readCommand{c: c, mentions: true}).run(delivery.AllMessages, true)
 }

@@ -18,7 +18,4 @@
 // With the shared secret, one command removes the member that has the new node's name and address, and adds the new
 // node. The old member must have no live lease, and the replacement waits while that member may have messages that
 // all others lack. At limit.members, the command makes room by forgetting a removed node early.
-//
-// A node registers the secret's fingerprint if the cluster has never had one. The fingerprint and the key are derived
-// with PBKDF2, because an operator may choose a guessable secret.
 package join

@@ -20,17 +20,4 @@
 //   - A command of another node reaches the log only if this node can decode it.
 //   - A read confirms the leader's term with a majority after the read has begun. It does not rely on leader leases
 //     or heartbeats.
-//
-// # Timing
-//
-// An idle leader reads its clock every 250 ms, and at each deadline of the state. While a lease is older than half its
-// TTL or has not been renewed under this leader, a stamp is committed every second, so that leader changes do not lose
-// cluster time.
-//
-// A renewal without read positions waits up to 250 ms for the renewals of the other nodes (hold.go). Any other command
-// ends that hold, and shares the entry.
-//
-// In a fast cluster, a leader that cannot be dialed hands over within about 7 s, before a default lease ends. A slow
-// disk is detected after five writes, which take an idle cluster five rounds of renewals, and up to 10 s. After that
-// handover, a node that reaches only the slow node is cut off.
 package leader

@@ -226,6 +226,9 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 // consecutive rounds. One round could mislead, because if all disks slow down together, the leader learns about its
 // own disk first.
 //
+// A slow disk shows after five writes, which take an idle cluster five rounds of renewals, and its detection takes up to
+// 10 s. After the handover, a node that reaches only the slow node is cut off.
+//
 // TransferIfDiskSlow nominates the successor without calling handOver, which would first wait for the slow disk to
 // write all in-flight entries. The other nodes can elect a leader without those entries and without this node's vote,
 // and the streams resend any lost commands.

@@ -16,7 +16,8 @@ const (
 )
 
 // renewalHold delays the first renewals of a round until the others have arrived, so that an idle cluster writes one
-// entry in each round instead of one for each node. The zero value holds nothing.
+// entry in each round instead of one for each node. A renewal with read positions does not wait. Like any other command,
+// it ends the hold and shares the entry. The zero value holds nothing.
 type renewalHold struct {
 	count int           // queued renewals that may wait
 	since time.Duration // when the first of them arrived, on the monotonic clock

@@ -36,7 +36,8 @@ func NewReachabilityMonitor(h *Handover) *ReachabilityMonitor {
 }
 
 // Run periodically asks the voters to call back while this node is the leader, until ctx ends. If a majority fails to
-// call back twice in a row, Run hands leadership over to a voter that responded but could not connect.
+// call back twice in a row, Run hands leadership over to a voter that responded but could not connect. In a fast
+// cluster that takes up to about 7 s, which is less than a default lease.
 func (r *ReachabilityMonitor) Run(ctx context.Context) {
 	rounds := time.NewTicker(callBackEvery)
 	defer rounds.Stop()

@@ -27,7 +27,4 @@
 // The disk holds at most three snapshots, one of them unfinished. The log is bounded by the size of two snapshots or
 // 2 MiB, plus what is appended in 80 s and while three snapshots are written. raft.db shrinks only when it is
 // scrubbed, and the disk then briefly holds the log twice.
-//
-// The state records the newest entry that erased text, so a node that receives a snapshot also knows to scrub. A
-// repeated command from before an erasure counts as such an entry, because it brings the text into the log again.
 package replica

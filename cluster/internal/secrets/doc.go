@@ -10,10 +10,6 @@
 //   - Versions only increase. The generation of a CA is a log index.
 //   - A secret is stored before it is used.
 //
-// # Rotation
-//
-// Nodes pull every 10 s, at startup and on promotion. A node gets its vote only once it has the CA key, and the last
-// node with that key cannot be removed. If two rotations overlap, the higher generation wins, and then the higher
-// fingerprint. A joining node receives the ids of the members, in case the CA changes before they contact it. Join
-// tokens and backups do not depend on the CA.
+// A node gets its vote only once it has the key of the CA, and the last node with that key cannot be removed. A rotation
+// of the CA affects neither join tokens nor backups.
 package secrets

@@ -2,9 +2,6 @@
 // every few seconds to measure the nodes' latency, clock offset and lag. It logs slow disks and links, a wrong clock,
 // and other clusters that share an address with this cluster. It also keeps what each node has said about its pushes.
 //
-// A caller names its cluster in an ALPN protocol that no node selects. Without that name, another cluster would look
-// like a member that expects a different member at this address.
-//
 // # Invariants
 //
 //   - A survey needs neither a leader nor a majority, and finishes within a timeout. It never guesses, so each field

@@ -38,9 +38,13 @@ func appendPresenceGroups(to []subscriberGroup, view func(func(*fsm.State)), e *
 	return to
 }
 
-// ShouldAnnounce reports whether a user's joins, leaves and renames are announced in a room.
+// ShouldAnnounce reports whether a user's joins, leaves and renames are announced in a room. They are not if the room is
+// large, or if the user may not write in it.
+//
+// A room's size is the smaller of its members and the cluster's sessions, because members may be offline. Both numbers
+// are known without counting, and are the same on every node.
 func ShouldAnnounce(st *fsm.State, room string, who id.Identity) bool {
-	_, sessions := st.Lease().Counts() // the number of sessions caps the room's size, which also counts members who have logged out
+	_, sessions := st.Lease().Counts()
 	return min(st.Rooms().Size(room), sessions) <= maxAnnouncedRoomSize && !st.CannotPost(room, who)
 }
 

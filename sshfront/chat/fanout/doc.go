@@ -10,9 +10,6 @@
 //
 // A route is no permission. Package delivery decides what a session may receive.
 //
-// For announcing joins, a room's size is the smaller of its members and the cluster's sessions, because both are known
-// without counting and are the same on every node.
-//
 //	routes.go    which sessions an event is routed to
 //	announce.go  which logins, logouts, joins and renames are announced
 //	fanout.go    wakes the sessions on an event's route through the scheduler

@@ -45,7 +45,8 @@ func (s *Session) NewSender(idempotencyKey string, wait func(context.Context, ti
 
 // Begin determines which messages an earlier command with the same idempotency key has sent, and returns how many
 // Send will skip. The ahead sequence yields the first messages, and complete means that no more follow. If Begin is
-// not called, Send decides from the first message alone.
+// not called, Send decides from the first message alone. A different text under the same key is sent completely, unless
+// it begins with all messages of the earlier text.
 func (s *Sender) Begin(place string, ahead iter.Seq[string], complete bool) (skipped int) {
 	var remembered []users.KeyedPost
 	s.user.host.View(func(st *fsm.State) {

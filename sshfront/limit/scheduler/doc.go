@@ -14,12 +14,9 @@
 //   - The queues of a class are served round-robin. Each large room therefore delays a small room by only one round.
 //     Each queue is FIFO.
 //
-// A class's quota is one or two milliseconds of work per core. The requests of all bots count as one room. Searches
-// for unread mentions outlast many rounds, so the node allows four steps a second after a burst of ten. Snapshots and
-// archive searches limit their own share of the CPU.
-//
 // The scheduler is called only at the points where work enters the node. Keepalive replies bypass it, because a burst
-// of work must not make other clients look unresponsive.
+// of work must not make other clients look unresponsive. Snapshots and archive searches limit their own share of the
+// CPU.
 //
 //	scheduler.go  the classes and the rounds
 //	queues.go     the pending work of one class

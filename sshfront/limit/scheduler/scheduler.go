@@ -25,7 +25,8 @@ const (
 // milliseconds of work.
 var quota = [numClasses]int{Events: 64, Keepalive: 8, Input: 4, Departure: 4, Login: 1, Handshake: 2}
 
-// SharedQueue is the name of the queue for work that belongs to no room.
+// SharedQueue is the name of the queue for work that belongs to no room. The requests of all bots wait there, so
+// together they count as one room.
 const SharedQueue = ""
 
 // Scheduler wakes waiting goroutines in rounds of limited size. It is safe for concurrent use, and runs a goroutine

@@ -12,7 +12,10 @@ import (
 const pasteGap = 500 * time.Millisecond
 
 // pasteGuard detects lines that follow a direct message in an unbracketed paste, so that they are not posted to the
-// room.
+// room. The first line is sent, and the remaining text returns to the prompt as one direct message.
+//
+// Input counts as a paste if it arrives together, with no pause of pasteGap. Typing on a stalled connection can
+// therefore look like a paste.
 type pasteGuard struct {
 	address  string    // prefix of the direct message, such as "/msg bob "; empty outside a paste
 	until    time.Time // the paste ends then, or with the receipt if that comes later

@@ -112,6 +112,7 @@ func (s *Screen) appendTitle(dst []byte) []byte {
 }
 
 // appendTitleRestore appends the escape sequence that restores the original window title, if the title was changed.
+// After a lost connection the node cannot send it, so only "moniker chat" restores the title then.
 func (s *Screen) appendTitleRestore(dst []byte) []byte {
 	if s.Title.Saved {
 		dst = append(dst, line.RestoreTitle...)
@@ -121,7 +122,8 @@ func (s *Screen) appendTitleRestore(dst []byte) []byte {
 }
 
 // toleratesOSC reports whether the terminal silently ignores operating system commands (OSC) that it does not
-// support.
+// support. Other clients, such as dumb terminals, the Linux console and pipes, get no desktop notifications and no
+// window title.
 func (t *Terminal) toleratesOSC() bool {
 	return !t.Dumb() && (t.toleratesBackgroundQuery() || slices.Contains([]string{"putty", "kitty", "ghostty", "rio"}, t.family()))
 }

@@ -94,5 +94,6 @@ func (s *Screen) updateScrollAfterDraw(output []byte) {
 	c.scrolledOff = max(c.scrolledOff, s.lastOffscreenRow())
 }
 
-// invalidateDrawnRows treats all rows drawn so far as no longer visible.
+// invalidateDrawnRows treats all rows drawn so far as no longer visible, because the screen cannot know where they are.
+// A message that waits to be seen is then printed again.
 func (s *scrollTracker) invalidateDrawnRows() { s.scrolledOff = max(s.scrolledOff, s.flushed) }

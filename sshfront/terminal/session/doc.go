@@ -69,25 +69,5 @@
 // it once the previous line has been answered, provided that the user is still in its place and the rate limit allows
 // it. lineRunner.propose sends it through the attachment, and lineRunner.handleResult returns it to the prompt if it
 // is refused. The author sees the message like every other user, when the timeline reads its event.
-//
-// # Lines with an uncertain audience
-//
-// Package queue states when a line is held. About 20 lines can wait for the user's decision, and further lines are
-// printed as not sent. The prompt expands /reply to /msg NICKNAME at once, so that a newer direct message cannot
-// change the recipient.
-//
-// Without bracketed paste, input counts as a paste only if it arrives together, with no pause of half a second.
-// Typing on a stalled connection can therefore look like a paste. If such a paste follows /msg, its first line is
-// sent, and the remaining text returns as one direct message.
-//
-// # What terminals leave out
-//
-// A terminal shows no joins, leaves or renames of users who may not write in the room, and no /part of a read-only
-// room's moderator. It notifies an author that a mentioned user is away or offline, but never that the user ignores
-// them. In a room with over 500 members, only the forms "bob:" and "@bob" get this notice.
-//
-// Dumb terminals, the Linux console and pipes get no desktop notifications and no window title. The previous title is
-// restored from the terminal's title stack, which only "moniker chat" can do after a lost connection.
-//
-// Once an @here has reached a user, earlier ones in that room may count as mentions too.
+// Package queue states when a line is held instead of sent.
 package session

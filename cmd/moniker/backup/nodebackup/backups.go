@@ -22,7 +22,8 @@ import (
 	"moniker/fsm/archival"
 )
 
-const ( // quorumTimeout is how long a scheduled backup waits for a quorum, so that an election does not make the backup fail.
+const (
+	// quorumTimeout is how long a scheduled backup waits for a quorum, so that an election does not make the backup fail.
 	quorumTimeout = 30 * time.Second
 	// maxStartJitter is the longest period over which nodes stagger their backups, so that their memory use does not peak
 	// at the same time.
@@ -96,7 +97,8 @@ func (b Service) RecordResult(succeeded bool) {
 	}
 }
 
-// RunSchedule waits until the node is ready, and then writes scheduled backups until ctx is done.
+// RunSchedule waits until the node is ready, and then writes scheduled backups until ctx is done. They appear in the
+// node's log, but not in the audit log. A backup to the node's own disk fails rather than leave that disk low on space.
 func (b Service) RunSchedule(ctx context.Context) {
 	r, log := b.config.Record, b.config.Logger
 	if b.config.BackupDir == "" {

@@ -17,16 +17,19 @@
 // The documentation of cmd/moniker/client/sshclient lists the intentional differences in trusting hosts and
 // choosing keys. The following details differ too.
 //
-// A key file with CRLF line ends or no final newline is used, although some releases of ssh skip it. A PEM key
-// without a .pub file is offered before the agent's other keys if the agent also holds it. A CertificateFile whose
-// key is only in the agent is offered even if PubkeyAcceptedAlgorithms excludes that key.
-// "PubkeyAcceptedAlgorithms ssh-rsa" allows RSA keys, which sign with SHA-2. The token %C has the value that OpenSSH
-// gave it before 10.7.
+// In the choice of the user's keys:
 //
-// "UpdateHostKeys ask" counts as "no". With "yes", the next host key is added even at the first login or during a
-// session, but only for the names that the user gave or the cluster advertises.
+//   - A key file with CRLF line ends or no final newline is used, although some releases of ssh skip it.
+//   - A PEM key without a .pub file is offered before the agent's other keys if the agent also holds it.
+//   - A CertificateFile whose key is only in the agent is offered even if PubkeyAcceptedAlgorithms excludes that key.
+//   - "PubkeyAcceptedAlgorithms ssh-rsa" allows RSA keys, which sign with SHA-2.
 //
-// A learned host name is an IP address, or contains only letters, digits and "_.-". The shell that runs a
-// ProxyCommand receives the name in a variable, so %h must not be in single quotes inside "$(...)". A nested shell,
-// as in sh -c "nc %h %p", receives the name as part of its command.
+// In other options of ssh_config:
+//
+//   - The token %C has the value that OpenSSH gave it before 10.7.
+//   - "UpdateHostKeys ask" counts as "no". With "yes", the next host key is added even at the first login or during a
+//     session, but only for the names that the user gave or the cluster advertises.
+//   - The shell that runs a ProxyCommand receives a learned host name in a variable, so %h must not be in single quotes
+//     inside "$(...)". A nested shell, as in sh -c "nc %h %p", receives the name as part of its command. Such a name is
+//     an IP address, or contains only letters, digits and "_.-".
 package chat

@@ -16,32 +16,6 @@
 //
 // The server follows https://modern.ircdocs.horse and https://ircv3.net/irc.
 //
-// # Messages
-//
-// A mention that lacks the user's nickname, such as @here, gets the suffix "(cc NICK)" so that the client highlights
-// it. A reply is preceded by a quote. A deletion is a notice unless the client has draft/message-redaction. Reactions
-// need message-tags, and a message with several lines is split unless the client has draft/multiline. A NOTICE stays a
-// NOTICE for IRC clients, so that bots do not answer each other. Other interfaces see the suffix "(notice)".
-//
-// # Replay and read positions
-//
-// A running bridge does not replay what it has delivered to any client. A client with draft/chathistory fetches old
-// messages itself, up to 1,000 per page. A page selected by time may exceed its limit to finish a millisecond, so that
-// paging skips nothing. Missed edits and deletions are found within the last 200 messages of 50 rooms or DMs.
-//
-// Notices, messages to several targets and messages from bots do not advance a read position. The reply to MARKREAD
-// reports where the position has stopped.
-//
-// # Nicknames and hosts
-//
-// A user's host is the beginning of their key's fingerprint, so it survives a change of nickname. Nicknames in messages
-// are converted back to moniker's spelling. The arguments of MONIKER are not converted, except for @NICK, msg,
-// call and invite.
-//
-// After a reconnect, a nickname refers to the owner to whom the user last wrote, or else to the first owner who wrote
-// to the user, or else to the current owner. The bridge finds these owners in the last 50 messages of the 20 newest
-// DMs.
-//
 // # Files
 //
 //	server.go      accepts connections

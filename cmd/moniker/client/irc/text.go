@@ -31,6 +31,8 @@ func isBlank(text string) bool { return strings.TrimSpace(safe.Text(plain.Text(t
 // noticeMark is appended to the stored text of a NOTICE, because the cluster has no notice message type. The mark
 // cannot be a prefix, because a message addresses the user whose nickname it starts with. The value must not change,
 // because stored messages contain it.
+//
+// IRC clients get such a text as a NOTICE again, so that bots do not answer each other. Other interfaces show the mark.
 const noticeMark = "(notice)"
 
 // appendNoticeMark returns the text to store for a NOTICE, which ends with noticeMark.

@@ -29,13 +29,6 @@
 // author_link, the options of menus and buttons without a URL are ignored. An attachment's fallback is shown only if it
 // has no other content.
 //
-// An emoji code is replaced only between blanks outside code, so that job:up:sum and grep ':x:' stay intact.
-//
-// # Queue
-//
-// A post counts against the size of the queue with its text plus 100 bytes. After the first signal, the webhook
-// refuses new posts and sends the queued ones. A second signal drops them at once.
-//
 // # Retries
 //
 // After a 503 or a sender's timeout, the next request with the same text reuses the post. A retry cannot be

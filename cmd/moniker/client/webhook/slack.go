@@ -136,8 +136,8 @@ func markerFor(word string) string {
 	return hereMarker
 }
 
-// emojize replaces the emoji codes that stand alone outside code. It finds code by the rules of Slack, which differ from
-// those of package markup.
+// emojize replaces the emoji codes that stand alone outside code, so that job:up:sum and grep ':x:' stay intact. It finds
+// code by the rules of Slack, which differ from those of package markup.
 func emojize(text string) string {
 	if strings.Count(text, ":") < 2 { // fast path that avoids the much slower regexp
 		return text

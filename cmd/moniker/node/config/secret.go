@@ -83,6 +83,9 @@ func isPlainSecret(text string) bool {
 // parseSecret validates a secret and derives its join token. It ignores whitespace and surrounding quotes, so that a
 // secret is the same in a file and in an environment variable. Errors mention the source of the secret, but never its
 // text.
+//
+// A secret that has both punctuation and a word such as "secret" or "vault" is taken for an unexpanded placeholder, and
+// cannot bootstrap a cluster. Punctuation alone only makes it unusual, for which LoadSecret logs a warning.
 func parseSecret(text, source string) (secret SharedSecret, err error) {
 	text = strings.Trim(strings.Join(strings.Fields(text), ""), `"'`)
 	_, statErr := os.Stat(text)
