@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
@@ -40,7 +41,7 @@ func TestEveryMutatingCommandIsAudited(t *testing.T) {
 	forEachCommand(t, func(words []string) {
 		f := newAuditedCluster(t)
 		before, index := len(f.State.AuditLog().Entries()), f.Index
-		f.run(0, strings.Join(words, " "))
+		f.run(noTerminal, strings.Join(words, " "))
 		entries := f.State.AuditLog().Entries()[before:]
 		if !Changes(words) && words[0] != "backup" && !slices.Contains(words, "export") {
 			if f.Index != index {
@@ -63,14 +64,14 @@ func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 	f.runRequest(sshfront.AdminRequest{Args: strings.Fields("node promote n9"), Width: 80, UID: 1000, User: "carol"})
 	f.advanceTime(time.Hour)
 	f.runRequest(sshfront.AdminRequest{Args: strings.Fields("--json ban add mallory --reason spam --for 2h"), Who: alice, Address: "192.0.2.7"})
-	expectExactOutput(t, f.run(0, "audit"), 0, ""+
+	expectExactOutput(t, f.run(noTerminal, "audit"), cli.Done, ""+
 		"TIME (UTC)  BY     FROM       NODE  RESULT  COMMAND                                 ERROR                 KEY\n"+
 		"10:52:08    carol  socket     n1    failed  node promote n9                         there is no node n9.  uid:1000\n"+
 		"11:52:08    alice  192.0.2.7  n1    done    ban add mallory --for 2h --reason spam  -                     SHA256:JKd708Me\n", "")
-	expectExactOutput(t, f.run(80, "audit --last 1"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "audit --last 1"), cli.Done, ""+
 		"TIME (UTC)  BY     FROM       NODE  RESULT  COMMAND\n"+
 		"11:52:08    alice  192.0.2.7  n1    done    ban add mallory --for 2h --reason...\n", "")
-	expectExactOutput(t, f.run(0, "audit --json"), 0, ""+
+	expectExactOutput(t, f.run(noTerminal, "audit --json"), cli.Done, ""+
 		`[{"time":"2026-01-06T10:52:08Z","by":null,"by_nick":null,"uid":1000,"user":"carol","address":null,"node":"n1","command":"node promote n9","exit_status":1,"error":"there is no node n9."},`+
 		`{"time":"2026-01-06T11:52:08Z","by":"`+string(alice)+`","by_nick":"alice","uid":null,"user":null,"address":"192.0.2.7","node":"n1","command":"ban add mallory --for 2h --reason spam","exit_status":0,"error":null}]`+"\n", "")
 	for line, want := range map[string]string{
@@ -79,7 +80,7 @@ func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 		"--by Alice": "ban", "--by " + string(alice): "ban", "--by SHA256:JKd708Me": "ban", "--by carol": "node", "--by uid:1000": "node", "--by uid:1": "",
 		"--by mallory": "", "--by carol --last 1": "node",
 	} {
-		got := f.run(0, "audit --json "+line)
+		got := f.run(noTerminal, "audit --json "+line)
 		var entries []struct{ Command string }
 		if err := json.Unmarshal([]byte(got.out), &entries); err != nil {
 			t.Fatalf("audit %s: %v\n%s%s", line, err, got.out, got.err)
@@ -93,9 +94,9 @@ func TestAuditCommandListsAndFiltersEntries(t *testing.T) {
 			t.Errorf("audit %s: %q, want %s", line, found, want)
 		}
 	}
-	expectExactOutput(t, f.run(0, "audit --since soon"), 2, "",
+	expectExactOutput(t, f.run(noTerminal, "audit --since soon"), cli.Usage, "",
 		"moniker: soon is not a date. Write it as in 2026-03-05.\n  Examples: 30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00\n")
-	expectExactOutput(t, f.run(0, "audit --last -1"), 2, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
+	expectExactOutput(t, f.run(noTerminal, "audit --last -1"), cli.Usage, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
 }
 
 // commandsWithLog returns Commands that run on node, and a buffer that captures their log output.
@@ -152,7 +153,7 @@ func TestAuditEntryHasNoResultIfNodeCrashes(t *testing.T) {
 			t.Errorf("after %d proposals the record is %+v", left, entries)
 		}
 		if left > 0 {
-			expectExactOutput(t, f.run(80, "audit"), 0, ""+
+			expectExactOutput(t, f.run(terminal, "audit"), cli.Done, ""+
 				"TIME (UTC)  BY     FROM    NODE  RESULT     COMMAND         ERROR  KEY\n"+
 				"10:52:08    uid:0  socket  n1    no result  motd set hello  -      uid:0\n", "")
 		}
@@ -166,9 +167,9 @@ func TestFailedAuditWriteReturnsNoLeaderError(t *testing.T) {
 		f := newAuditedCluster(t)
 		f.proposeErr = cluster.ErrNoLeader
 		const none = "moniker: no leader answered n1 within 5 s.\n  Nothing was changed. To see which nodes are up: moniker admin status\n"
-		expectExactOutput(t, f.run(80, "motd clear"), 3, "", none)
+		expectExactOutput(t, f.run(terminal, "motd clear"), cli.NoLeader, "", none)
 		f.proposeErr, f.hang = nil, true
-		expectExactOutput(t, f.run(80, "motd clear"), 3, "", none)
+		expectExactOutput(t, f.run(terminal, "motd clear"), cli.NoLeader, "", none)
 		f.hang = false
 		if entries := f.State.AuditLog().Entries(); len(entries) > 0 {
 			t.Errorf("the record has %+v", entries)

@@ -20,19 +20,19 @@ const secretNote = "Keep this backup secret: it has the SSH host key and all pri
 
 func TestBackupRejectsTerminalAndJSONOutput(t *testing.T) {
 	f := newEmptyCluster(t)
-	expectExactOutput(t, f.run(0, "backup"), 0, "a backup", secretNote)
-	expectExactOutput(t, f.run(80, "backup"), 2, "", "moniker: a backup cannot be written to a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
-	expectExactOutput(t, f.run(0, "backup -o json"), 2, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
+	expectExactOutput(t, f.run(noTerminal, "backup"), cli.Done, "a backup", secretNote)
+	expectExactOutput(t, f.run(terminal, "backup"), cli.Usage, "", "moniker: a backup cannot be written to a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
+	expectExactOutput(t, f.run(noTerminal, "backup -o json"), cli.Usage, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
 }
 
 func TestBackupWithoutQuorumRequiresStaleFlag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newEmptyCluster(t)
 		f.readErr = cluster.ErrNoLeader
-		if got := f.run(0, "backup"); got.exit != cli.NoLeader || got.out != "" {
+		if got := f.run(noTerminal, "backup"); got.exit != cli.NoLeader || got.out != "" {
 			t.Errorf("without a leader: %+v", got)
 		}
-		expectExactOutput(t, f.run(0, "backup --stale"), 0, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
+		expectExactOutput(t, f.run(noTerminal, "backup --stale"), cli.Done, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
 	})
 }
 
@@ -49,7 +49,7 @@ func TestStaleBackupAndExportsNeedLocalSocket(t *testing.T) {
 		if got.out != "" {
 			t.Errorf("%s has written %q", line, got.out)
 		}
-		expectOutputContains(t, f.run(0, line+" --stale"), cli.Done)
+		expectOutputContains(t, f.run(noTerminal, line+" --stale"), cli.Done)
 		expectOutputContains(t, f.runWithStdin(line), cli.Done)
 	}
 	expectOutputContains(t, f.runWithStdin("nick list --stale"), cli.Done)
@@ -66,7 +66,7 @@ func TestBackupOverSSHWithoutQuorumNamesCommandForNode(t *testing.T) {
 func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.State = fsm.New()
-	got := f.run(0, "backup --stale")
+	got := f.run(noTerminal, "backup --stale")
 	if want := "moniker: n1 has no data of the cluster yet.\n  Create the backup on another node.\n"; got.exit != cli.Failed ||
 		got.out != "" || !strings.HasSuffix(got.err, want) {
 		t.Errorf("got %+v", got)
@@ -108,16 +108,16 @@ func TestStatusSuggestsRecoveryAfterLongQuorumLoss(t *testing.T) {
 		f.status.Nodes[n].Reachable, f.status.Nodes[n].Leader, f.status.Nodes[n].Unheard = false, false, silent
 	}
 	lost(0, time.Hour)
-	if got := f.run(0, "status"); got.err != "" {
+	if got := f.run(noTerminal, "status"); got.err != "" {
 		t.Errorf("one of three is lost: %s", got.err)
 	}
 	f.status.Quorum, f.status.Leader = false, ""
 	lost(2, time.Second)
-	if got := f.run(0, "status"); got.err != "" {
+	if got := f.run(noTerminal, "status"); got.err != "" {
 		t.Errorf("a node that was up a second ago is given up: %s", got.err)
 	}
 	lost(2, time.Hour)
-	if got, want := f.run(0, "status").err, "Without n1 and n3 there is no majority. If they are lost permanently: moniker recover --help\n"; got != want {
+	if got, want := f.run(noTerminal, "status").err, "Without n1 and n3 there is no majority. If they are lost permanently: moniker recover --help\n"; got != want {
 		t.Errorf("two of three are lost: %q", got)
 	}
 }
@@ -125,7 +125,7 @@ func TestStatusSuggestsRecoveryAfterLongQuorumLoss(t *testing.T) {
 func TestBackupWithFileArgumentPrintsUsageHint(t *testing.T) {
 	f := newEmptyCluster(t)
 	for _, line := range []string{"backup chat.backup", "backup -o chat.backup"} {
-		expectExactOutput(t, f.run(0, line), 2, "",
+		expectExactOutput(t, f.run(noTerminal, line), cli.Usage, "",
 			"moniker: backup takes no file name as an argument or after -o.\n  Write it to a file: moniker admin backup --to FILE\n")
 	}
 }
@@ -133,7 +133,7 @@ func TestBackupWithFileArgumentPrintsUsageHint(t *testing.T) {
 func TestBackupDestinationFlagIsRefusedOverSSH(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
-	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), cli.Usage, "",
 		"moniker: a node opens no files, so --to does not work over SSH.\n"+
 			"  Write it to a new private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -20,44 +21,44 @@ const carol = id.Identity("SHA256:cccccccccccccccccccccccccccccccccccccccccc0")
 func TestBanAppliesToWholeCluster(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "ban add alice --for 2h --reason spam"), 0, "alice (SHA256:JKd708Me) is banned for 2 h. 1 session ended.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban add alice --for 2h --reason spam"), cli.Done, "alice (SHA256:JKd708Me) is banned for 2 h. 1 session ended.\n", "")
 	if a := f.apply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: testNick("alice")}); a.Code != fsm.Banned {
 		t.Errorf("she is back: %v", a.Code)
 	}
-	expectExactOutput(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This ban is permanent.\n")
+	expectExactOutput(t, f.run(terminal, "ban add "+string(carol)), cli.Done, string(carol)+" is banned.\n", "This ban is permanent.\n")
 	f.mustApply(inc3, fsm.AddOperator{Identity: mallory})
-	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0,
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), cli.Done,
 		"192.0.2.0/24 is banned for 1 min 30 s.\n", "")
 	f.advanceTime(30 * time.Second)
 	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
-	expectExactOutput(t, f.run(80, "ban list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "ban list"), cli.Done, ""+
 		"WHO                                                 KEY              LEFT\n"+
 		"192.0.2.0/24                                        -                1 min\n"+
 		"alice                                               SHA256:JKd708Me  2 h\n"+
 		string(carol)+"  SHA256:cccccccc  for good\n", "")
-	expectExactOutput(t, f.run(80, "ban remove "+string(carol)), 0, string(carol)+" is no longer banned.\n", "")
-	expectExactOutput(t, f.run(80, "ban list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "ban remove "+string(carol)), cli.Done, string(carol)+" is no longer banned.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban list"), cli.Done, ""+
 		"WHO           KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"192.0.2.0/24  -                1 min  mallory       10:52:08     -\n"+
 		"alice         SHA256:JKd708Me  2 h    a local user  10:52:08     spam\n", "")
-	expectExactOutput(t, f.run(40, "ban list -o json"), 0, ""+
+	expectExactOutput(t, f.run(narrowTerminal, "ban list -o json"), cli.Done, ""+
 		`[{"nick":null,"identity":null,"network":"192.0.2.0/24","reason":null,"by":"`+string(mallory)+`","by_nick":"mallory","since":"2026-01-06T10:52:08Z","expires_in_ms":60000},`+
 		`{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":"spam","by":null,"by_nick":null,"since":"2026-01-06T10:52:08Z","expires_in_ms":7170000}]`+"\n", "")
-	expectExactOutput(t, f.run(80, "ban remove ALICE"), 0, "alice is no longer banned.\n", "")
-	expectExactOutput(t, f.run(80, "ban remove alice"), 1, "", "moniker: alice is not banned.\n  To list all: moniker admin ban list\n")
+	expectExactOutput(t, f.run(terminal, "ban remove ALICE"), cli.Done, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban remove alice"), cli.Failed, "", "moniker: alice is not banned.\n  To list all: moniker admin ban list\n")
 	f.advanceTime(61 * time.Second)
 	f.mustApply(0, fsm.Tick{})
-	expectExactOutput(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
+	expectExactOutput(t, f.run(terminal, "ban list"), cli.Done, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
 }
 
 // The admin list and the chat interface show the same remaining time for a mute.
 func TestBanListShowsRemainingTime(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "mute add alice --for 400d"), 0, "alice (SHA256:JKd708Me) is muted for 400 d.\n", "")
+	expectExactOutput(t, f.run(terminal, "mute add alice --for 400d"), cli.Done, "alice (SHA256:JKd708Me) is muted for 400 d.\n", "")
 	f.advanceTime(200 * time.Millisecond)
 	f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
-	expectExactOutput(t, f.run(80, "mute list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "mute list"), cli.Done, ""+
 		"WHO    KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  400 d  a local user  10:52:08     -\n", "")
 	b, _ := f.State.Bans().Get(ban.Key{Kind: ban.Mute, Subject: string(alice)})
@@ -69,22 +70,22 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 func TestBanCommandsSupportJSONOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "ban add alice --json"), 0,
+	expectExactOutput(t, f.run(terminal, "ban add alice --json"), cli.Done,
 		`{"nick":"alice","identity":"`+string(alice)+`","network":null,"reason":null,"by":null,"by_nick":null,`+
 			`"since":"2026-01-06T10:52:08Z","expires_in_ms":null,"sessions_ended":1}`+"\n", "")
-	expectExactOutput(t, f.run(80, "ban add 2001:db8:1:2:3::4 --for 1m --json"), 0,
+	expectExactOutput(t, f.run(terminal, "ban add 2001:db8:1:2:3::4 --for 1m --json"), cli.Done,
 		`{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
 			`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000,"sessions_ended":null,"networks":[{"network":"2001:db8:1:2::/64","banned":true,"others":[]}]}`+"\n", "")
-	expectExactOutput(t, f.run(80, "ban remove 2001:db8:1:2::9 --json"), 0,
+	expectExactOutput(t, f.run(terminal, "ban remove 2001:db8:1:2::9 --json"), cli.Done,
 		`{"nick":null,"identity":null,"network":"2001:db8:1:2::/64","reason":null,"by":null,"by_nick":null,`+
 			`"since":"2026-01-06T10:52:08Z","expires_in_ms":60000}`+"\n", "")
-	expectExactOutput(t, f.run(80, "mute list --json"), 0, "[]\n", "")
+	expectExactOutput(t, f.run(terminal, "mute list --json"), cli.Done, "[]\n", "")
 }
 
 func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "mute add alice --for 10m"), 0, "alice (SHA256:JKd708Me) is muted for 10 min.\n", "")
+	expectExactOutput(t, f.run(terminal, "mute add alice --for 10m"), cli.Done, "alice (SHA256:JKd708Me) is muted for 10 min.\n", "")
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
 	if a := f.apply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Muted {
 		t.Errorf("she speaks: %v", a.Code)
@@ -92,13 +93,13 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 	if n := len(f.State.Lease().SessionsOf(alice)); n != 1 {
 		t.Errorf("she has %d sessions", n)
 	}
-	expectExactOutput(t, f.run(80, "mute list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "mute list"), cli.Done, ""+
 		"WHO    KEY              LEFT    BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  10 min  a local user  10:52:08     -\n", "")
-	expectExactOutput(t, f.run(80, "ban list"), 0, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
-	expectExactOutput(t, f.run(80, "mute add 192.0.2.7"), 2, "",
+	expectExactOutput(t, f.run(terminal, "ban list"), cli.Done, "WHO  KEY  LEFT  BY  SINCE (UTC)  REASON\n", "")
+	expectExactOutput(t, f.run(terminal, "mute add 192.0.2.7"), cli.Usage, "",
 		"moniker: 192.0.2.7 is a network, and only users can be muted.\n  To ban it: moniker admin ban add 192.0.2.7\n")
-	expectExactOutput(t, f.run(80, "mute remove alice"), 0, "alice is no longer muted.\n", "")
+	expectExactOutput(t, f.run(terminal, "mute remove alice"), cli.Done, "alice is no longer muted.\n", "")
 	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"})
 }
 
@@ -108,14 +109,14 @@ func TestRemovingBanByNickFailsIfTwoBansMatch(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This ban is permanent.\n")
+	expectExactOutput(t, f.run(terminal, "ban add alice"), cli.Done, "alice (SHA256:JKd708Me) is banned.\n", "This ban is permanent.\n")
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: carol, Nick: testNick("alice")})
-	expectExactOutput(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This ban is permanent.\n")
-	expectExactOutput(t, f.run(80, "ban remove alice"), 1, "",
+	expectExactOutput(t, f.run(terminal, "ban add alice"), cli.Done, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This ban is permanent.\n")
+	expectExactOutput(t, f.run(terminal, "ban remove alice"), cli.Failed, "",
 		"moniker: 2 users who had the nickname alice are banned.\n  Use a key instead of the nickname: "+string(alice)+", "+string(carol)+"\n")
-	expectExactOutput(t, f.run(80, "ban remove "+string(carol)), 0, "alice is no longer banned.\n", "")
-	expectExactOutput(t, f.run(80, "ban remove alice"), 0, "alice is no longer banned.\n", "")
-	expectExactOutput(t, f.run(80, "ban add zed"), 1, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
+	expectExactOutput(t, f.run(terminal, "ban remove "+string(carol)), cli.Done, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban remove alice"), cli.Done, "alice is no longer banned.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban add zed"), cli.Failed, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
 }
 
 func TestBanRejectsInvalidRequests(t *testing.T) {
@@ -151,7 +152,7 @@ func TestBanRejectsInvalidRequests(t *testing.T) {
 		{"mute add gus", 0, "This mute is permanent.\n"},
 		{"ban add mallory", 1, "moniker: there are 1 already, and that is the limit.\n  To see all limits: moniker admin setting list\n"},
 	} {
-		if got := f.run(80, c.line); got.exit != c.exit || got.err != c.says {
+		if got := f.run(terminal, c.line); got.exit != c.exit || got.err != c.says {
 			t.Errorf("%s: exit %d, want %d\n%s\nwant\n%s", c.line, got.exit, c.exit, got.err, c.says)
 		}
 	}
@@ -160,8 +161,8 @@ func TestBanRejectsInvalidRequests(t *testing.T) {
 func TestBanRejectsDurationAboveLimit(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "ban add alice --for 3650d"), 0, "alice (SHA256:JKd708Me) is banned for 3,650 d. 1 session ended.\n", "")
-	expectExactOutput(t, f.run(80, "ban add alice --for 3651d"), 2, "", "moniker: --for is between 1s and 3650d, not 3651d.\n  Usage: moniker admin ban add WHO\n")
+	expectExactOutput(t, f.run(terminal, "ban add alice --for 3650d"), cli.Done, "alice (SHA256:JKd708Me) is banned for 3,650 d. 1 session ended.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban add alice --for 3651d"), cli.Usage, "", "moniker: --for is between 1s and 3650d, not 3651d.\n  Usage: moniker admin ban add WHO\n")
 }
 
 func TestParseNetworkReturnsCanonicalPrefix(t *testing.T) {
@@ -185,17 +186,17 @@ func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: testNick("alice")})
-	expectExactOutput(t, f.run(80, "nick rename ALICE anna"), 0, "alice is now called anna.\n", "")
+	expectExactOutput(t, f.run(terminal, "nick rename ALICE anna"), cli.Done, "alice is now called anna.\n", "")
 	if n := f.State.Lease().Nick("anna"); n.Owner != alice || len(n.Live) != 2 || f.State.Lease().Nick("alice").State != lease.Free {
 		t.Errorf("anna is %+v", n)
 	}
-	expectExactOutput(t, f.run(80, "nick rename anna mallory"), 1, "",
+	expectExactOutput(t, f.run(terminal, "nick rename anna mallory"), cli.Failed, "",
 		"moniker: mallory belongs to another key, "+string(mallory)+".\n  To free it: moniker admin nick release mallory\n")
-	expectExactOutput(t, f.run(80, "nick rename mallory zed"), 1, "", "moniker: mallory has no open session.\n  To free it: moniker admin nick release mallory\n")
-	expectExactOutput(t, f.run(80, "nick rename zed a"), 1, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
-	expectExactOutput(t, f.run(80, "nick rename anna a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
-	expectExactOutput(t, f.run(80, "nick rename anna Anna --json"), 0, `{"nick":"Anna","old":"anna","owner":"`+string(alice)+`","sessions":2}`+"\n", "")
-	got := f.run(80, "nick history anna")
+	expectExactOutput(t, f.run(terminal, "nick rename mallory zed"), cli.Failed, "", "moniker: mallory has no open session.\n  To free it: moniker admin nick release mallory\n")
+	expectExactOutput(t, f.run(terminal, "nick rename zed a"), cli.Failed, "", "moniker: no user has the nickname zed.\n  To list all nicknames: moniker admin nick list\n")
+	expectExactOutput(t, f.run(terminal, "nick rename anna a:b"), cli.Failed, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(terminal, "nick rename anna Anna --json"), cli.Done, `{"nick":"Anna","old":"anna","owner":"`+string(alice)+`","sessions":2}`+"\n", "")
+	got := f.run(terminal, "nick history anna")
 	if !strings.Contains(got.out, "renamed by an operator") {
 		t.Errorf("its history is\n%s", got.out)
 	}
@@ -204,7 +205,7 @@ func TestRenamingUserUpdatesNickOfTheirSessions(t *testing.T) {
 func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.restartNode1()
-	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "Ended 1 session that the allowlist excludes.\n"+
+	expectExactOutput(t, f.run(terminal, "setting set allowlist 1"), cli.Done, "", "Ended 1 session that the allowlist excludes.\n"+
 		"The allowlist is on and empty, so only operators can log in.\n"+
 		"  To add a key: moniker admin allow add KEY\n")
 	comes := func() fsm.Code {
@@ -213,31 +214,31 @@ func TestAllowlistBlocksLoginUntilKeyIsAdded(t *testing.T) {
 	if c := comes(); c != fsm.NotAllowed {
 		t.Errorf("who is not on it comes in: %v", c)
 	}
-	expectExactOutput(t, f.run(0, "allow add "+string(mallory)+" --note phone"), 0, "", "")
-	expectExactOutput(t, f.run(80, "setting set allowlist 1"), 0, "", "")
+	expectExactOutput(t, f.run(noTerminal, "allow add "+string(mallory)+" --note phone"), cli.Done, "", "")
+	expectExactOutput(t, f.run(terminal, "setting set allowlist 1"), cli.Done, "", "")
 	if c := comes(); c != fsm.OK {
 		t.Errorf("who is on it does not: %v", c)
 	}
-	expectExactOutput(t, f.run(100, "allow list"), 0, ""+
+	expectExactOutput(t, f.run(100, "allow list"), cli.Done, ""+
 		"KEY                                                 NAME     NOTE   SINCE (UTC)  BY\n"+
 		string(mallory)+"  mallory  phone  10:52:08     a local user\n", "")
-	expectExactOutput(t, f.run(80, "allow list -o json"), 0,
+	expectExactOutput(t, f.run(terminal, "allow list -o json"), cli.Done,
 		`[{"identity":"`+string(mallory)+`","nick":"mallory","note":"phone","by":null,"since":"2026-01-06T10:52:08Z","key":"`+string(mallory)+`"}]`+"\n", "")
-	expectExactOutput(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
-	expectExactOutput(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
-	expectExactOutput(t, f.run(80, "setting set allowlist 0"), 0, "", "")
-	expectExactOutput(t, f.run(0, "allow add "+string(carol)), 0, "",
+	expectExactOutput(t, f.run(noTerminal, "allow remove "+string(mallory)), cli.Done, "", "")
+	expectExactOutput(t, f.run(terminal, "allow remove "+string(mallory)), cli.Failed, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
+	expectExactOutput(t, f.run(terminal, "setting set allowlist 0"), cli.Done, "", "")
+	expectExactOutput(t, f.run(noTerminal, "allow add "+string(carol)), cli.Done, "",
 		"The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
-	expectExactOutput(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a nickname, not a key.\n  To see its key: moniker admin nick show carol\n")
+	expectExactOutput(t, f.run(terminal, "allow add carol"), cli.Usage, "", "moniker: carol is a nickname, not a key.\n  To see its key: moniker admin nick show carol\n")
 }
 
 // An oversized note must never reach the log, because no replica could decode it.
 func TestLongNoteIsRefusedBeforeProposal(t *testing.T) {
 	f := newEmptyCluster(t)
 	for _, who := range []string{"operator", "allow"} {
-		expectExactOutput(t, f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), 1,
+		expectExactOutput(t, f.run(terminal, who+" add "+string(alice)+" --note "+strings.Repeat("x", 129)), cli.Failed,
 			"", "moniker: the note is too long: the limit is 128 bytes.\n")
-		if got := f.run(80, who+" add "+string(alice)+" --note "+strings.Repeat("x", 128)); got.exit != 0 {
+		if got := f.run(terminal, who+" add "+string(alice)+" --note "+strings.Repeat("x", 128)); got.exit != 0 {
 			t.Errorf("%s: %+v", who, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 )
 
 func TestCARotationRequiresVoterNode(t *testing.T) {
@@ -32,6 +33,6 @@ func TestCARotationRequiresVoterNode(t *testing.T) {
 func TestShowingCAFailsWithHintIfNoNodesAreKnown(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes = nil
-	expectExactOutput(t, f.run(80, "ca show"), 3, "",
+	expectExactOutput(t, f.run(terminal, "ca show"), cli.NoLeader, "",
 		"moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
 }

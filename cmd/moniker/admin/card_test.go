@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/sshfront"
@@ -59,7 +60,7 @@ func (f *fakeCluster) runCard(r Resolver, args ...string) callResult {
 func TestCardHasBothHostKeysAndNeedsNoQuorum(t *testing.T) {
 	f := newClusterAdvertising(t, "chat1:2222", "chat2:22")
 	var keys hostKeysJSON
-	if err := json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys); err != nil {
+	if err := json.Unmarshal([]byte(f.run(noTerminal, "hostkey rotate --json").out), &keys); err != nil {
 		t.Fatal(err)
 	}
 	_, current, _ := strings.Cut(keys.KnownHosts[0], " ")
@@ -96,9 +97,9 @@ ssh moniker-chat2
 # and later %s
 `, current, next, keys.Current, keys.Next)
 	dns := fakeResolver{"chat1": "192.0.2.1", "chat2": "2001:db8::2"}
-	expectExactOutput(t, f.runCard(dns), 0, want, "")
+	expectExactOutput(t, f.runCard(dns), cli.Done, want, "")
 	f.readErr = cluster.ErrNoLeader
-	expectExactOutput(t, f.runCard(dns), 0, want, "n1's own copy, up to 41 s old\n")
+	expectExactOutput(t, f.runCard(dns), cli.Done, want, "n1's own copy, up to 41 s old\n")
 	f.runAndExpectOutput("hostkey show", "moniker admin card")
 }
 
@@ -155,7 +156,7 @@ func TestCardLeavesOutAddressesThatAreNotPlainText(t *testing.T) {
 		f := newClusterAdvertising(t, "192.0.2.1:22", address)
 		f.hostKeys = want.hostKeys
 		problem := fmt.Sprintf("moniker: the card leaves out n2, because colleagues cannot use its address %q.\n  %s\n", address, advertiseHint)
-		expectExactOutput(t, f.runCard(fakeResolver{}), 0, want.runCard(fakeResolver{}).out, problem)
+		expectExactOutput(t, f.runCard(fakeResolver{}), cli.Done, want.runCard(fakeResolver{}).out, problem)
 	}
 	r := newClusterAdvertising(t, "*:22", "").runCard(fakeResolver{})
 	if r.exit != 1 || r.out != "" || !strings.Contains(r.err, "leaves out n1") {

@@ -107,7 +107,7 @@ func forEachCommand(t *testing.T, visit func(words []string)) {
 func TestEveryMutatingCommandIsClassifiedAsMutating(t *testing.T) {
 	f := newPopulatedCluster(t)
 	forEachCommand(t, func(words []string) {
-		changes := strings.Contains(f.run(0, strings.Join(words, " ")+" --stale").err, "commands that only read")
+		changes := strings.Contains(f.run(noTerminal, strings.Join(words, " ")+" --stale").err, "commands that only read")
 		if got := Changes(words); got != changes {
 			t.Errorf("Changes(%q) is %v", words, got)
 		}

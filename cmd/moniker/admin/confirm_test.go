@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -63,7 +64,7 @@ func TestBanOfSharedAddressNeedsConfirmation(t *testing.T) {
 
 func TestNetworkBanSkipsPromptIfUsersAlreadyBanned(t *testing.T) {
 	f := newSharedAddressCluster(t)
-	f.run(80, "ban add erin")
+	f.run(terminal, "ban add erin")
 	if r, question := f.runWithPrompt("ban add 192.0.2.8", fixedAnswer("n")); question != "" || r.exit != 0 {
 		t.Errorf("asked %q: %+v", question, r)
 	}
@@ -91,13 +92,13 @@ func TestDryRunOfBanChangesNothing(t *testing.T) {
 	f.mustApply(inc1, fsm.AddOperator{Identity: alice})
 	before := f.Index
 	r, question := f.runWithPrompt("ban add mallory --address --for 2h --dry-run", fixedAnswer("y"))
-	expectExactOutput(t, r, 0, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
+	expectExactOutput(t, r, cli.Done, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
 		"The address 192.0.2.7/32 would be banned. 2 other users from there: carol, dave.\nThis was a dry run, so nothing was changed.\n", "")
-	expectExactOutput(t, f.run(80, "ban add 192.0.2.7 --for 1m --dry-run --json"), 0,
+	expectExactOutput(t, f.run(terminal, "ban add 192.0.2.7 --for 1m --dry-run --json"), cli.Done,
 		`{"nick":null,"identity":null,"network":"192.0.2.7/32","reason":null,"by":null,"by_nick":null,`+
 			`"since":"2026-01-06T10:31:00Z","expires_in_ms":60000,"sessions_ended":null,`+
 			`"networks":[{"network":"192.0.2.7/32","banned":true,"others":["carol","dave","mallory"]}],"dry_run":true}`+"\n", "")
-	if r := f.run(80, "ban add erin --dry-run"); r.exit != 1 || !strings.Contains(r.err, "erin is an operator") {
+	if r := f.run(terminal, "ban add erin --dry-run"); r.exit != 1 || !strings.Contains(r.err, "erin is an operator") {
 		t.Errorf("an operator: %+v", r)
 	}
 	if f.Index != before || question != "" {
@@ -115,13 +116,13 @@ func newHealthyCluster(t *testing.T) *fakeCluster {
 func TestNodeRemovalNeedsConfirmation(t *testing.T) {
 	f := newHealthyCluster(t)
 	r, question := f.runWithPrompt("node remove n2", fixedAnswer(""))
-	expectExactOutput(t, r, 1, "", declinedMessage)
+	expectExactOutput(t, r, cli.Failed, "", declinedMessage)
 	if want := "moniker: n2 is up and has 1 session. Without it, 2 of 2 voters are up.\n" +
 		"  It can rejoin only with an empty data directory, after `token secret permit n2` or with a new join token.\nRemove n2 permanently? [y/N] "; question != want {
 		t.Errorf("it asked\n%s", question)
 	}
 	r, _ = f.runWithPrompt("node remove n2", fixedAnswer("y"))
-	expectExactOutput(t, r, 0, "", removedN2)
+	expectExactOutput(t, r, cli.Done, "", removedN2)
 }
 
 func TestPreconditionsAreRecheckedAfterConfirmation(t *testing.T) {
@@ -152,8 +153,8 @@ func TestShutdownInterruptsPromptAndStdinRead(t *testing.T) {
 		<-ctx.Done()
 		return "", ctx.Err()
 	})
-	expectExactOutput(t, r, 3, "", stopping)
-	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
+	expectExactOutput(t, r, cli.NoLeader, "", stopping)
+	expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), cli.NoLeader, "", stopping)
 }
 
 func TestUnansweredPromptTimesOut(t *testing.T) {
@@ -162,7 +163,7 @@ func TestUnansweredPromptTimesOut(t *testing.T) {
 			<-ctx.Done()
 			return "", io.ErrClosedPipe
 		})
-		expectExactOutput(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To skip the question in a script: add --yes\n")
+		expectExactOutput(t, r, cli.Failed, "", "moniker: no answer within 30 s, so nothing was changed.\n  To skip the question in a script: add --yes\n")
 	})
 }
 
@@ -174,5 +175,5 @@ func TestNodeReplacedDuringPromptIsNotRemoved(t *testing.T) {
 		f.mustApply(inc1, fsm.AddMember{Token: "t2", Node: "SHA256:new", Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})
 		return "y", nil
 	})
-	expectExactOutput(t, r, 1, "", "moniker: n2 was replaced in the meantime.\n  Nothing was changed. To remove the new node, repeat the command.\n")
+	expectExactOutput(t, r, cli.Failed, "", "moniker: n2 was replaced in the meantime.\n  Nothing was changed. To remove the new node, repeat the command.\n")
 }

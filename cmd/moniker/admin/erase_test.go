@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
@@ -32,16 +33,16 @@ func newClusterWithMessages(t *testing.T) *fakeCluster {
 // rows left in the archive.
 func (f *fakeCluster) runAndExpectArchiveRows(line string, exit int, part string, rows int64) {
 	f.t.Helper()
-	if r := f.run(0, line); r.exit != exit || !strings.Contains(r.out+r.err, part) || f.Archive.Size().Messages != rows {
+	if r := f.run(noTerminal, line); r.exit != exit || !strings.Contains(r.out+r.err, part) || f.Archive.Size().Messages != rows {
 		f.t.Errorf("%s ends with %+v, and leaves %d rows; want %d, %q and %d", line, r, f.Archive.Size().Messages, exit, part, rows)
 	}
 }
 
 func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 	f := newClusterWithMessages(t)
-	f.runAndExpectArchiveRows("person forget dave", 1, "add --yes", 26)
+	f.runAndExpectArchiveRows("person forget dave", cli.Failed, "add --yes", 26)
 	r, question := f.runWithPrompt("person forget dave", fixedAnswer("y"))
-	expectExactOutput(t, r, 1, "", declinedMessage)
+	expectExactOutput(t, r, cli.Failed, "", declinedMessage)
 	if want := "moniker: this erases dave (" + shortKey(mallory) + "): 1 nickname, 1 key, 26 messages, 1 address, and their DMs. " +
 		"Backups keep them.\nType dave to continue: "; question != want {
 		t.Errorf("the question is %q", question)
@@ -50,34 +51,34 @@ func TestErasingUserRequiresTypingNickToConfirm(t *testing.T) {
 	if r.exit != 0 || !strings.Contains(r.out, "leaves the disks within") {
 		t.Errorf("the answer is %+v", r)
 	}
-	f.runAndExpectArchiveRows("audit", 0, "person forget dave", 0)
+	f.runAndExpectArchiveRows("audit", cli.Done, "person forget dave", 0)
 }
 
 func TestErasingUserByReleasedNickIsRefusedDespiteYesFlag(t *testing.T) {
 	f := newClusterWithMessages(t)
 	f.mustApply(inc1, fsm.FreeNick{Key: testNick("dave").Key})
-	f.runAndExpectArchiveRows("person forget dave --yes", 1, "person forget "+string(mallory), 26)
+	f.runAndExpectArchiveRows("person forget dave --yes", cli.Failed, "person forget "+string(mallory), 26)
 	f.mustApply(inc1, fsm.AddOperator{Identity: mallory})
-	f.runAndExpectArchiveRows("person forget --yes "+string(mallory), 1, "Operators cannot be erased", 26)
+	f.runAndExpectArchiveRows("person forget --yes "+string(mallory), cli.Failed, "Operators cannot be erased", 26)
 	f.mustApply(inc1, fsm.RemoveOperator{Identity: mallory})
-	f.runAndExpectArchiveRows("person forget guest:1 --yes", 0, "Check it for a typo", 26)
-	f.runAndExpectArchiveRows("person forget --yes --json "+string(mallory), 0, `"messages":26,"at_least":false`, 0)
+	f.runAndExpectArchiveRows("person forget guest:1 --yes", cli.Done, "Check it for a typo", 26)
+	f.runAndExpectArchiveRows("person forget --yes --json "+string(mallory), cli.Done, `"messages":26,"at_least":false`, 0)
 }
 
 func TestRoomDeleteErasesOpenAndClosedRooms(t *testing.T) {
 	f := newClusterWithMessages(t)
-	f.runAndExpectArchiveRows("room delete ops", 1, "this erases 1 message of closed rooms #ops", 26)
-	f.runAndExpectArchiveRows("room delete lobby --closed --yes", 1, "no messages are kept of a closed room", 26)
-	f.runAndExpectArchiveRows("room delete ops --closed --yes", 0, "Backups", 25)
-	f.runAndExpectArchiveRows("room delete ops --yes", 1, "there is no room #ops", 25)
+	f.runAndExpectArchiveRows("room delete ops", cli.Failed, "this erases 1 message of closed rooms #ops", 26)
+	f.runAndExpectArchiveRows("room delete lobby --closed --yes", cli.Failed, "no messages are kept of a closed room", 26)
+	f.runAndExpectArchiveRows("room delete ops --closed --yes", cli.Done, "Backups", 25)
+	f.runAndExpectArchiveRows("room delete ops --yes", cli.Failed, "there is no room #ops", 25)
 	f.Archive.Fail(errors.New("no disk"))
-	f.runAndExpectArchiveRows("room delete lobby", 1, "at least 20 messages", 25)
+	f.runAndExpectArchiveRows("room delete lobby", cli.Failed, "at least 20 messages", 25)
 	f.Archive.Fail(nil)
-	f.runAndExpectArchiveRows("room delete lobby --yes", 0, "Erased: 25 messages of #lobby.", 0)
+	f.runAndExpectArchiveRows("room delete lobby --yes", cli.Done, "Erased: 25 messages of #lobby.", 0)
 }
 
 func TestMessageDeleteIncludesArchivedMessages(t *testing.T) {
-	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave --yes", 0, "25 messages of dave", 1)
+	newClusterWithMessages(t).runAndExpectArchiveRows("message delete dave --yes", cli.Done, "25 messages of dave", 1)
 }
 
 func TestEveryErasureNeedsYesFlagWithoutTerminal(t *testing.T) {
@@ -86,15 +87,15 @@ func TestEveryErasureNeedsYesFlagWithoutTerminal(t *testing.T) {
 		"room delete ops --closed": 25,
 	} {
 		f := newClusterWithMessages(t)
-		f.runAndExpectArchiveRows(line, 1, "Nothing was changed. To continue without a terminal, add --yes", 26)
-		f.runAndExpectArchiveRows(line+" --yes", 0, "", rowsLeft)
+		f.runAndExpectArchiveRows(line, cli.Failed, "Nothing was changed. To continue without a terminal, add --yes", 26)
+		f.runAndExpectArchiveRows(line+" --yes", cli.Done, "", rowsLeft)
 	}
 }
 
 func TestMessageDeleteRefusesUnknownNickWithoutQuestion(t *testing.T) {
 	f := newClusterWithMessages(t)
 	r, question := f.runWithPrompt("message delete dvae", fixedAnswer("y"))
-	expectOutputContains(t, r, 1, "dvae")
+	expectOutputContains(t, r, cli.Failed, "dvae")
 	if question != "" || strings.Contains(r.err, "--yes") {
 		t.Errorf("it asked %q, and ended with %+v", question, r)
 	}
@@ -103,8 +104,8 @@ func TestMessageDeleteRefusesUnknownNickWithoutQuestion(t *testing.T) {
 // A script that lacks --yes must fail at its first run, and not only when there is something to delete.
 func TestMessageDeleteNeedsYesFlagForUserWithoutMessages(t *testing.T) {
 	f, _ := newClusterWithUsers(t)
-	expectOutputContains(t, f.run(0, "message delete alice"), 1, "add --yes")
-	expectOutputContains(t, f.run(0, "message delete alice --yes"), 0, "0 messages of alice")
+	expectOutputContains(t, f.run(noTerminal, "message delete alice"), cli.Failed, "add --yes")
+	expectOutputContains(t, f.run(noTerminal, "message delete alice --yes"), cli.Done, "0 messages of alice")
 }
 
 func TestMessageDeleteAsksAtTerminal(t *testing.T) {
@@ -144,9 +145,9 @@ func TestMessageDeleteIncludesRoomThatIsCreatedDuringQuestion(t *testing.T) {
 
 func TestMessageDeleteCommandReportsMessagesLeftInClosedRooms(t *testing.T) {
 	f := newClusterWithMessages(t)
-	f.runAndExpectArchiveRows("message delete dave --room opps --yes", 0, "There is no room #opps.", 26)
-	f.runAndExpectArchiveRows("message delete dave --room ops --yes", 0, "Closed rooms still have 1 message of theirs", 26)
-	f.runAndExpectArchiveRows("message delete dave --yes", 0, "Closed rooms still have 1 message of theirs", 1)
+	f.runAndExpectArchiveRows("message delete dave --room opps --yes", cli.Done, "There is no room #opps.", 26)
+	f.runAndExpectArchiveRows("message delete dave --room ops --yes", cli.Done, "Closed rooms still have 1 message of theirs", 26)
+	f.runAndExpectArchiveRows("message delete dave --yes", cli.Done, "Closed rooms still have 1 message of theirs", 1)
 }
 
 func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
@@ -158,13 +159,13 @@ func TestExportAndDeletionIncludeMessagesOfMergedIdentity(t *testing.T) {
 	if erased, _ := f.State.MayForget(u[0].who); !slices.Equal(erased, export.Authors(f.State, u[0].who)) {
 		t.Errorf("an erasure takes other identities: %q", erased)
 	}
-	if got := exportedTexts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
+	if got := exportedTexts(t, f.run(noTerminal, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {
 		t.Errorf("the export has %q", got)
 	}
-	if r := f.run(0, "message delete alice --yes"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
+	if r := f.run(noTerminal, "message delete alice --yes"); !strings.HasPrefix(r.out, "2 messages") || r.err != "" {
 		t.Errorf("got %+v", r)
 	}
-	if got := exportedTexts(t, f.run(0, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
+	if got := exportedTexts(t, f.run(noTerminal, "room export lobby")); !slices.Equal(got, []string{"carol"}) {
 		t.Errorf("%q are left", got)
 	}
 }
@@ -176,6 +177,6 @@ func TestErasureNamesCommandThatErasesMessagesOfRemovedKey(t *testing.T) {
 	f.mustApply(inc1, fsm.AssignKey{Who: alice, Key: phone})
 	f.mustApply(inc1, fsm.RevokeKey{Who: alice, Key: phone})
 	next := "person forget " + string(phone)
-	f.runAndExpectArchiveRows("person forget alice --yes", 0, next, 26)
-	f.runAndExpectArchiveRows(next+" --yes", 0, "with 26 messages", 0)
+	f.runAndExpectArchiveRows("person forget alice --yes", cli.Done, next, 26)
+	f.runAndExpectArchiveRows(next+" --yes", cli.Done, "with 26 messages", 0)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
@@ -25,8 +26,8 @@ func TestWatchShowsKeyChangesAndUpgrades(t *testing.T) {
 		upgraded := "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to " + newestLevelLine
 		const keys = "10:52:08    key added  alice        -  SHA256:JKd708Me  -     SHA256:phone\n" +
 			"10:52:08    key removed  alice      -  SHA256:JKd708Me  -     SHA256:phone\n"
-		expectExactOutput(t, all.stop(), 0, watchHeader+aliceAtStart+malloryAtStart+upgraded+keys, "")
-		expectExactOutput(t, one.stop(), 0, watchHeader+aliceAtStart+keys, "")
+		expectExactOutput(t, all.stop(), cli.Done, watchHeader+aliceAtStart+malloryAtStart+upgraded+keys, "")
+		expectExactOutput(t, one.stop(), cli.Done, watchHeader+aliceAtStart+keys, "")
 	})
 }
 
@@ -76,7 +77,7 @@ func TestSessionListShowsTypeOfEachSession(t *testing.T) {
 	for i, p := range []fsm.Purpose{fsm.ForUser, fsm.ForCommand, fsm.ForBot} {
 		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: uint64(100 + i)}, Identity: alice, Nick: testNick("alice"), For: p})
 	}
-	table, json := f.run(0, "session list").out, f.run(0, "session list --json").out
+	table, json := f.run(noTerminal, "session list").out, f.run(noTerminal, "session list --json").out
 	for _, purpose := range []string{"terminal", "command", "bot"} {
 		if strings.Count(table, " "+purpose+"\n") != 1 || strings.Count(json, `"purpose":"`+purpose+`"`) != 1 {
 			t.Errorf("there is not one %s in\n%s%s", purpose, table, json)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/draft"
@@ -81,9 +82,9 @@ func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
 	u[0].join("#ops")
 	u[0].post("#ops", "first")
 	u[0].apply(fsm.Part{Room: "#ops"}.By)
-	expectExactOutput(t, f.run(0, "room list --closed"), 0, "ROOM  ARCHIVED  BYTES\n#ops         1    101\n", "")
+	expectExactOutput(t, f.run(noTerminal, "room list --closed"), cli.Done, "ROOM  ARCHIVED  BYTES\n#ops         1    101\n", "")
 	f.advanceTime(24 * time.Hour)
-	expectExactOutput(t, f.run(0, "room export ops --since 2026-01-07"), 0, "", "0 messages of #ops exported.\n")
+	expectExactOutput(t, f.run(noTerminal, "room export ops --since 2026-01-07"), cli.Done, "", "0 messages of #ops exported.\n")
 	u[1].join("#ops")
 	want := []string{"first*"}
 	for i := range 1100 {
@@ -94,21 +95,21 @@ func TestRoomExportIncludesClosedRoomsAndArchivedMessages(t *testing.T) {
 		"": want, " --since 2026-01-07": want[1:], " --until 2026-01-06T11:00:00Z": want[:1],
 		" --since yesterday --until 2026-01-06": want[:1],
 	} {
-		if r := f.run(0, "room export ops"+line); r.exit != 0 || !slices.Equal(exportedTexts(t, r), want) {
+		if r := f.run(noTerminal, "room export ops"+line); r.exit != 0 || !slices.Equal(exportedTexts(t, r), want) {
 			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(exportedTexts(t, r)), r.err)
 		}
 	}
 	if acts := f.State.AuditLog().Entries(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
 		t.Errorf("the audit has %+v", acts)
 	}
-	if r := f.run(0, "room list -o json"); !strings.Contains(r.out, `"closed":false,"archived":1101,`) {
+	if r := f.run(noTerminal, "room list -o json"); !strings.Contains(r.out, `"closed":false,"archived":1101,`) {
 		t.Errorf("the list is %s", r.out)
 	}
 	for _, line := range []string{
 		"room export none", "room export none --since 1h", "person export guest:1 --since 1h",
 		"room export ops --since soon", "person export nobody", "room export " + room.Conversation(u[0].who, u[1].who),
 	} {
-		if r := f.run(0, line); r.exit == 0 || r.out != "" {
+		if r := f.run(noTerminal, line); r.exit == 0 || r.out != "" {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
@@ -121,7 +122,7 @@ func TestUserExportBeginsWithAccountData(t *testing.T) {
 	u[0].apply(fsm.KeepDraft{Draft: draft.Text{Place: "#ops", Lines: []string{"half"}}}.By)
 	u[0].apply(fsm.Post{To: "bob", Text: "psst"}.By)
 	const at = `"2026-01-06T10:31:00Z"`
-	r := f.run(0, "person export alice")
+	r := f.run(noTerminal, "person export alice")
 	head, message, _ := strings.Cut(r.out, "\n")
 	for _, want := range []string{
 		`{"event":"person","owner":"SHA256:alice","nick":"alice",`, `"names":[{"nick":"alice","state":"held","registered":false,"since":` + at,
@@ -161,7 +162,7 @@ func TestExportReportsArchiveFailure(t *testing.T) {
 	if exit != 1 || !strings.Contains(errs.String(), "the export is incomplete: it ended after 1 message") {
 		t.Errorf("exit %d: %s", exit, &errs)
 	}
-	if r := f.run(0, "person export alice"); r.exit != 1 || r.out != "" || !strings.Contains(r.err, "Run this on n3") {
+	if r := f.run(noTerminal, "person export alice"); r.exit != 1 || r.out != "" || !strings.Contains(r.err, "Run this on n3") {
 		t.Errorf("an incomplete archive gives %+v", r)
 	}
 }
@@ -219,7 +220,7 @@ func TestExportContainsExactlyMessagesOfRequestedUserOrRoom(t *testing.T) {
 			}
 		}
 		check := func(line string, has func(said) bool) callResult {
-			r, want := f.run(0, line), []string(nil)
+			r, want := f.run(noTerminal, line), []string(nil)
 			for _, m := range alive {
 				if has(m) {
 					want = append(want, m.text)

@@ -237,6 +237,13 @@ type callResult struct {
 	out, err string
 }
 
+// These are the usual widths of a call's terminal.
+const (
+	noTerminal     = 0
+	narrowTerminal = 40
+	terminal       = 80
+)
+
 func (f *fakeCluster) run(width int, line string) callResult {
 	f.t.Helper()
 	return f.runRequest(sshfront.AdminRequest{Args: strings.Fields(line), Width: width})

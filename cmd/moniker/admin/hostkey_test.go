@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/node/datadir"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -51,7 +52,7 @@ func newClusterMidRotation(t *testing.T) (f *fakeCluster, keys hostKeysJSON) {
 	f.restartNode1()
 	var err error
 	if f.hostKeys.Now, _, err = datadir.NewHostKey(); err == nil {
-		err = json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys)
+		err = json.Unmarshal([]byte(f.run(noTerminal, "hostkey rotate --json").out), &keys)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +62,7 @@ func newClusterMidRotation(t *testing.T) (f *fakeCluster, keys hostKeysJSON) {
 
 func (f *fakeCluster) runAndExpectOutput(line string, texts ...string) {
 	f.t.Helper()
-	r := f.run(0, line)
+	r := f.run(noTerminal, line)
 	for _, text := range texts {
 		if !strings.Contains(r.out+r.err, text) {
 			f.t.Errorf("%s: exit %d, and no %q in\n%s%s", line, r.exit, text, r.out, r.err)
@@ -163,11 +164,11 @@ func TestStaleNodeDoesNotRestoreRetiredHostKey(t *testing.T) {
 		{"backup", cluster.HostKeys{Now: keys[0]}, cluster.HostKeys{Now: keys[1]}, keys[1]},
 	} {
 		f.hostKeys, f.fetchErr = c.own, cluster.ErrNoLeader
-		if r := f.run(0, c.args); r.exit != 3 || r.out != "" || !reflect.DeepEqual(f.hostKeys, c.own) {
+		if r := f.run(noTerminal, c.args); r.exit != 3 || r.out != "" || !reflect.DeepEqual(f.hostKeys, c.own) {
 			t.Errorf("%s without the other nodes: exit %d, %s", c.args, r.exit, r.err)
 		}
 		f.hostKeys, f.newerKeys, f.fetchErr = c.own, &c.newer, nil
-		if r := f.run(0, c.args); r.exit != 0 || string(f.hostKeys.Now) != string(c.want) {
+		if r := f.run(noTerminal, c.args); r.exit != 0 || string(f.hostKeys.Now) != string(c.want) {
 			t.Errorf("%s has used a retired key: exit %d, %s", c.args, r.exit, r.err)
 		}
 	}
@@ -195,9 +196,9 @@ func TestHostKeyFailuresAreNotUsageErrors(t *testing.T) {
 	f, _ := newClusterMidRotation(t)
 	const rest = " the SSH host keys: disk full.\n  Try again, or use another node.\n"
 	f.rotateErr = errors.New("disk full")
-	expectExactOutput(t, f.run(0, "hostkey rotate --finish"), 1, "", "moniker: n1 cannot store"+rest)
+	expectExactOutput(t, f.run(noTerminal, "hostkey rotate --finish"), cli.Failed, "", "moniker: n1 cannot store"+rest)
 	f.fetchErr = f.rotateErr
 	for _, line := range []string{"hostkey rotate", "backup"} {
-		expectExactOutput(t, f.run(0, line), 1, "", "moniker: n1 cannot fetch"+rest)
+		expectExactOutput(t, f.run(noTerminal, line), cli.Failed, "", "moniker: n1 cannot fetch"+rest)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -16,8 +17,8 @@ const newKey = "SHA256:nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnn"
 // the lost one.
 func TestOperatorReplacesLostKey(t *testing.T) {
 	f := newAuditedCluster(t)
-	expectExactOutput(t, f.run(0, "key add Mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
-	expectExactOutput(t, f.run(0, "key list mallory"), 0, ""+
+	expectExactOutput(t, f.run(noTerminal, "key add Mallory "+newKey), cli.Done, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "key list mallory"), cli.Done, ""+
 		"KEY                                                 ADDED (UTC)  LAST LOGIN (UTC)  SESSIONS\n"+
 		string(mallory)+"  first key    -                        0\n"+
 		newKey+"  10:52:08     -                        0\n", "")
@@ -25,20 +26,20 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 	f.mustApply(inc3, fsm.Attach{Session: her, Identity: mallory, Nick: testNick("mallory"), By: newKey})
 	old := id.Session{Incarnation: inc3, Number: 2}
 	f.mustApply(inc3, fsm.Attach{Session: old, Identity: mallory, Nick: testNick("mallory")})
-	expectExactOutput(t, f.run(0, "key remove mallory "+string(mallory)), 0,
+	expectExactOutput(t, f.run(noTerminal, "key remove mallory "+string(mallory)), cli.Done,
 		"SHA256:wKSXdhsX is no longer a key of mallory (SHA256:wKSXdhsX), and cannot log in. 1 session ended.\n", "")
-	expectExactOutput(t, f.run(0, "key list --json "+string(mallory)), 0,
+	expectExactOutput(t, f.run(noTerminal, "key list --json "+string(mallory)), cli.Done,
 		`[{"key":"`+newKey+`","first":false,"added":"2026-01-06T10:52:08Z","used":"2026-01-06T10:52:08Z","sessions":1}]`+"\n", "")
-	expectExactOutput(t, f.run(0, "key remove mallory "+newKey), 1, "",
+	expectExactOutput(t, f.run(noTerminal, "key remove mallory "+newKey), cli.Failed, "",
 		"moniker: SHA256:nnnnnnnn is the only key of mallory.\n  Add another one first: moniker admin key add mallory KEY\n")
-	expectExactOutput(t, f.run(0, "key add --json "+newKey+" "+string(mallory)), 0,
+	expectExactOutput(t, f.run(noTerminal, "key add --json "+newKey+" "+string(mallory)), cli.Done,
 		`{"nick":"mallory","identity":"`+string(mallory)+`","key":"`+string(mallory)+`","sessions_ended":0}`+"\n", "")
 }
 
 func TestKeyAddCommandResolvesUnusedNickToLastOwner(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
-	expectExactOutput(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "key add mallory "+newKey), cli.Done, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
 	if who, _ := f.State.Keys().Who(newKey); who != mallory {
 		t.Errorf("the key is %s's", who)
 	}
@@ -61,7 +62,7 @@ func TestKeyCommandErrorMessages(t *testing.T) {
 		"key add":                                         "NAME is missing.",
 		"key add mallory SHA256:bobbobbobbobbobbobbobbobbobbobbobbobbobbobb": "SHA256:bobbobbo is the key of bob, who has registered this nickname and would be deleted.",
 	} {
-		if got := f.run(0, line); got.exit == 0 || !strings.HasPrefix(got.err, "moniker: "+want) {
+		if got := f.run(noTerminal, line); got.exit == 0 || !strings.HasPrefix(got.err, "moniker: "+want) {
 			t.Errorf("%s: exit %d, %s%s", line, got.exit, got.out, got.err)
 		}
 	}
@@ -71,7 +72,7 @@ func TestRoomDetailsShowKeyOfMemberWhoseNickHasNewOwner(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
 	f.mustApply(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 1}, Identity: newKey, Nick: testNick("mallory")})
-	if got := f.run(0, "room show #lobby").out; !strings.Contains(got, "mallory (SHA256:wKSXdhsX)") || !strings.Contains(got, "alice, mallory\n") {
+	if got := f.run(noTerminal, "room show #lobby").out; !strings.Contains(got, "mallory (SHA256:wKSXdhsX)") || !strings.Contains(got, "alice, mallory\n") {
 		t.Errorf("%s", got)
 	}
 }
@@ -79,14 +80,14 @@ func TestRoomDetailsShowKeyOfMemberWhoseNickHasNewOwner(t *testing.T) {
 func TestKeyAddMovesOnlyKeyThatIsLockedOut(t *testing.T) {
 	f, misfiled := newAuditedCluster(t), generateKey("misfiled").fingerprint
 	f.syncTeam("", "ann laptop", "ann misfiled", "ben desk")
-	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 1, "logs in as ann", "first lock it out")
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk", "ben misfiled"), 1, "moniker admin key add ben "+misfiled)
-	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), 0, "is a key of ben", "was taken from ann")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), cli.Failed, "logs in as ann", "first lock it out")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk", "ben misfiled"), cli.Failed, "moniker admin key add ben "+misfiled)
+	expectOutputContains(t, f.runArgs("key", "add", "ben", misfiled), cli.Done, "is a key of ben", "was taken from ann")
 	if f.loginIdentity("misfiled") != f.loginIdentity("desk") {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
 	f.syncTeam("--confirm ann", "ann phone", "ben desk")
-	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("laptop").fingerprint), 1, "is the first key of ann")
+	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("laptop").fingerprint), cli.Failed, "is the first key of ann")
 }
 
 // The last owner of a free nickname may be another person than the new member.
@@ -96,12 +97,12 @@ func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 		f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
 		f.syncTeam("", "ann laptop", "ann misfiled")
 		advice := "key add " + name + " " + generateKey("misfiled").fingerprint
-		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), 1, advice)
+		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), cli.Failed, advice)
 		f.runAndExpectOutput(advice, "belongs to no user now")
 		if f.loginIdentity("misfiled") != "" {
 			t.Errorf("%s: the key logs in before the sync", name)
 		}
-		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), 0, "joined")
+		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), cli.Done, "joined")
 		if got := f.loginIdentity("misfiled"); got != keyFingerprint("misfiled").Own() {
 			t.Errorf("%s: the key logs in as %q", name, got)
 		}
@@ -113,7 +114,7 @@ func TestKeyThatWasFreedByTypingErrorCanBeLockedOutAgain(t *testing.T) {
 	f.syncTeam("", "ann laptop", "ann lost")
 	f.syncTeam("", "ann laptop")
 	got := f.runArgs("key", "add", "an", generateKey("lost").fingerprint)
-	expectOutputContains(t, got, 0, "because an has no account")
+	expectOutputContains(t, got, cli.Done, "because an has no account")
 	for _, advice := range strings.Split(got.out, "moniker admin ")[1:] {
 		f.runAndExpectOutput(advice)
 	}
@@ -126,6 +127,6 @@ func TestKeyRemoveSucceedsForKeyThatSyncHasRemoved(t *testing.T) {
 	f, lost := newAuditedCluster(t), generateKey("lost").fingerprint
 	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
 	f.syncTeam("", "ann laptop", "ben desk")
-	expectOutputContains(t, f.runArgs("key", "remove", "ann", lost), 0, "cannot log in")
-	expectOutputContains(t, f.runArgs("key", "remove", "ben", lost), 1, "is not a key of ben")
+	expectOutputContains(t, f.runArgs("key", "remove", "ann", lost), cli.Done, "cannot log in")
+	expectOutputContains(t, f.runArgs("key", "remove", "ben", lost), cli.Failed, "is not a key of ben")
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/pubkey"
 	"moniker/test/support/fake"
@@ -15,7 +16,7 @@ import (
 func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
 	for command, name := range map[string]string{"team": "ann ", "allow": ""} {
 		f := newAuditedCluster(t)
-		f.run(0, "setting set allowlist 1")
+		f.run(noTerminal, "setting set allowlist 1")
 		file := name + strings.Join([]string{
 			"cert-authority " + generateKey("ca").line,
 			`from="192.0.2.1" ` + generateKey("office").line,
@@ -24,7 +25,7 @@ func TestSyncSkipsLinesThatAdmitNobody(t *testing.T) {
 			generateKey("phone").line,
 		}, "\n"+name)
 		r := f.runRequest(sshfront.AdminRequest{Args: []string{command, "sync", "-"}, Stdin: strings.NewReader(file)})
-		expectOutputContains(t, r, 0, "is skipped, because a certificate authority needs", "option from")
+		expectOutputContains(t, r, cli.Done, "is skipped, because a certificate authority needs", "option from")
 		for key, want := range map[string]bool{"ca": false, "office": false, "laptop": true, "phone": true} {
 			if got := f.loginIdentity(key) != ""; got != want {
 				t.Errorf("after %s sync, the key %s logs in: %v", command, key, got)
@@ -51,11 +52,11 @@ func TestAuthorityIsListedOnlyByTeamFile(t *testing.T) {
 		f.expectNoChange(sshfront.AdminRequest{Args: strings.Fields(command), Stdin: strings.NewReader(line)}, 2, "for the team file")
 	}
 	note := "ann@example.org by authority " + generateKey("ca").fingerprint
-	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+line)), 0, note)
-	expectOutputContains(t, f.run(0, "allow list"), 0, note)
-	expectOutputContains(t, f.run(0, "key list ann"), 0, note)
+	expectOutputContains(t, f.runRequest(teamRequest("", "ann "+line)), cli.Done, note)
+	expectOutputContains(t, f.run(noTerminal, "allow list"), cli.Done, note)
+	expectOutputContains(t, f.run(noTerminal, "key list ann"), cli.Done, note)
 	f.runArgs("operator", "add", string(f.State.Lease().Row("ann").Owner))
-	expectOutputContains(t, f.run(0, "operator list"), 0, note)
+	expectOutputContains(t, f.run(noTerminal, "operator list"), cli.Done, note)
 	if f.loginIdentity("ca") != "" {
 		t.Error("the authority's own key logs in")
 	}
@@ -71,10 +72,10 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 	for _, command := range []string{"allow add -", "allow sync --yes -", "operator add -"} {
 		request := teamRequest("", strings.TrimSpace(authorizedKeyLine(cert))+" monday@laptop")
 		request.Args = strings.Fields(command)
-		expectOutputContains(t, f.runRequest(request), 0)
-		expectOutputContains(t, f.runArgs(request.Args[0], "list"), 0, "ann by authority")
+		expectOutputContains(t, f.runRequest(request), cli.Done)
+		expectOutputContains(t, f.runArgs(request.Args[0], "list"), cli.Done, "ann by authority")
 	}
-	expectOutputContains(t, f.runArgs("operator", "remove", "ann"), 0)
+	expectOutputContains(t, f.runArgs("operator", "remove", "ann"), cli.Done)
 	ann := f.State.Lease().Row("ann").Owner
 	for _, step := range []struct {
 		list, verb       string
@@ -85,13 +86,13 @@ func TestCertificateFileNamesItsAccount(t *testing.T) {
 		{"operator", "remove", false, false},
 		{"allow", "add", false, true},
 	} {
-		expectOutputContains(t, f.runArgs(step.list, step.verb, authorizedKeyLine(cert)), 0)
+		expectOutputContains(t, f.runArgs(step.list, step.verb, authorizedKeyLine(cert)), cli.Done)
 		_, listed := f.State.Listing(ann.First())
 		if f.State.IsOperator(ann) != step.operator || listed != step.listed || !f.State.UnlistedKey(pubkey.Of(cert).Print) {
 			t.Errorf("%s %s has not acted on ann alone", step.list, step.verb)
 		}
 	}
-	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", "ann "+authorizedKeyLine(cert))), 0, "counts as the key in it")
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", "ann "+authorizedKeyLine(cert))), cli.Done, "counts as the key in it")
 	if !f.State.UnlistedKey(ann.First()) {
 		t.Error("the authority has left the team file, and is still listed")
 	}
@@ -115,7 +116,7 @@ func TestKeyCommentAddsNoLineInAnyCommand(t *testing.T) {
 
 func TestKeyCommentCannotEraseKeyFromAuditLog(t *testing.T) {
 	f, key := newAuditedCluster(t), generateKey("ben")
-	expectOutputContains(t, f.runArgs("allow", "add", key.fingerprint+" "+strings.Repeat("\b", 60)+"laptop"), 0)
+	expectOutputContains(t, f.runArgs("allow", "add", key.fingerprint+" "+strings.Repeat("\b", 60)+"laptop"), cli.Done)
 	if got := f.lastAuditedCommand(); !strings.Contains(got, key.fingerprint) {
 		t.Errorf("the audit log has %q", got)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
@@ -76,11 +77,11 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 	a, b := generateKey("ann"), generateKey("ben")
 	for _, keys := range [][]string{{a.line + "\n" + b.line}, {a.line, b.line}, strings.Fields(a.line + " " + b.line), {a.fingerprint, b.fingerprint}} {
 		f := newAuditedCluster(t)
-		expectOutputContains(t, f.runArgs(append([]string{"operator", "add"}, keys...)...), 0, "added   "+a.fingerprint, "added   "+b.fingerprint)
+		expectOutputContains(t, f.runArgs(append([]string{"operator", "add"}, keys...)...), cli.Done, "added   "+a.fingerprint, "added   "+b.fingerprint)
 		if n := f.State.Members().OperatorsLen(); n != 3 {
 			t.Errorf("%q: %d operators", keys, n)
 		}
-		expectOutputContains(t, f.runArgs(append([]string{"operator", "remove"}, keys...)...), 0, "removed  "+a.fingerprint, "removed  "+b.fingerprint)
+		expectOutputContains(t, f.runArgs(append([]string{"operator", "remove"}, keys...)...), cli.Done, "removed  "+a.fingerprint, "removed  "+b.fingerprint)
 		if n := f.State.Members().OperatorsLen(); n != 1 {
 			t.Errorf("%q: %d operators are left", keys, n)
 		}
@@ -89,31 +90,31 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 
 func TestSingleKeyChangeIsPrintedOnlyOnTerminal(t *testing.T) {
 	f, a := newAuditedCluster(t), generateKey("ann")
-	expectOutputContains(t, f.run(80, "operator add "+a.fingerprint), 0, "added", a.fingerprint)
-	expectExactOutput(t, f.run(0, "operator remove "+a.fingerprint), 0, "", "")
+	expectOutputContains(t, f.run(terminal, "operator add "+a.fingerprint), cli.Done, "added", a.fingerprint)
+	expectExactOutput(t, f.run(noTerminal, "operator remove "+a.fingerprint), cli.Done, "", "")
 }
 
 func TestOneInvalidKeyRejectsEntireCommand(t *testing.T) {
 	f, a, b, c := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
-	expectOutputContains(t, f.runWithStdin("operator add", a.line), 0, "added")
+	expectOutputContains(t, f.runWithStdin("operator add", a.line), cli.Done, "added")
 	if got := f.lastAuditedCommand(); got != "operator add < "+a.fingerprint {
 		t.Errorf("the record has %s", got)
 	}
-	expectOutputContains(t, f.runWithStdin("operator add", b.line, `from="192.0.2.1" `+c.line), 2, "(cat) has the option from")
-	expectOutputContains(t, f.runWithStdin("operator add", b.line, c.line[:40]), 2, "standard input: line 2")
-	expectOutputContains(t, f.runArgs("operator", "add", "1024 "+b.fingerprint+" ben (RSA)"), 2, "1024 bits")
-	expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, b.fingerprint), 1,
+	expectOutputContains(t, f.runWithStdin("operator add", b.line, `from="192.0.2.1" `+c.line), cli.Usage, "(cat) has the option from")
+	expectOutputContains(t, f.runWithStdin("operator add", b.line, c.line[:40]), cli.Usage, "standard input: line 2")
+	expectOutputContains(t, f.runArgs("operator", "add", "1024 "+b.fingerprint+" ben (RSA)"), cli.Usage, "1024 bits")
+	expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, b.fingerprint), cli.Failed,
 		"there is no operator "+shortKey(b.fingerprint), "Nothing was changed.")
 	for _, second := range []string{"alice", "b.pub", "-", string(alice[:20])} {
-		expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, second), 2)
+		expectOutputContains(t, f.runArgs("operator", "remove", a.fingerprint, second), cli.Usage)
 	}
-	expectOutputContains(t, f.runArgs("operator", "remove", a.line, "b.pub"), 2, "b.pub looks like a file")
+	expectOutputContains(t, f.runArgs("operator", "remove", a.line, "b.pub"), cli.Usage, "b.pub looks like a file")
 	f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitOperators, Value: 3})
-	expectOutputContains(t, f.runArgs("operator", "add", b.line, c.line), 1, "would have 4 entries, and the limit is 3")
+	expectOutputContains(t, f.runArgs("operator", "add", b.line, c.line), cli.Failed, "would have 4 entries, and the limit is 3")
 	if n := f.State.Members().OperatorsLen(); n != 2 {
 		t.Errorf("%d operators", n)
 	}
-	expectOutputContains(t, f.runArgs("operator", "remove", `from="192.0.2.1" `+a.line), 0) // a key option such as from= does not prevent removal
+	expectOutputContains(t, f.runArgs("operator", "remove", `from="192.0.2.1" `+a.line), cli.Done) // a key option such as from= does not prevent removal
 }
 
 func TestKeyCommandsAcceptEveryKeyFormat(t *testing.T) {
@@ -126,9 +127,9 @@ func TestKeyCommandsAcceptEveryKeyFormat(t *testing.T) {
 			"key list", "bot add", "bot remove", "message delete --yes", "nick reserve ann", "key remove mallory",
 		} {
 			args := append(strings.Fields(line), form)
-			expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: args, Stdin: strings.NewReader(k.line)}), 0)
+			expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: args, Stdin: strings.NewReader(k.line)}), cli.Done)
 			if line == "allow add" {
-				expectOutputContains(t, f.run(0, "allow list"), 0, k.fingerprint)
+				expectOutputContains(t, f.run(noTerminal, "allow list"), cli.Done, k.fingerprint)
 			}
 		}
 		if who, admitted := f.State.Keys().Who(id.Fingerprint(k.fingerprint)); who != mallory || admitted {
@@ -141,7 +142,7 @@ func TestSingleKeyCommandsRejectMultipleKeys(t *testing.T) {
 	f, both := newAuditedCluster(t), generateKey("ann").line+"\n"+generateKey("ben").line
 	index := f.Index
 	for _, line := range []string{"key add mallory", "key remove mallory", "nick reserve ann", "ban add", "mute add", "bot add", "audit --by"} {
-		expectOutputContains(t, f.runArgs(append(strings.Fields(line), both)...), 2, "these are 2 keys")
+		expectOutputContains(t, f.runArgs(append(strings.Fields(line), both)...), cli.Usage, "these are 2 keys")
 	}
 	if f.Index != index {
 		t.Error("something was proposed")
@@ -151,8 +152,8 @@ func TestSingleKeyCommandsRejectMultipleKeys(t *testing.T) {
 func TestRemovingCertificateAlsoRemovesLegacyFingerprintEntry(t *testing.T) {
 	f, cert := newAuditedCluster(t), generateKey("ann").certificate()
 	f.mustApply(inc3, fsm.AddOperator{Identity: id.Identity(ssh.FingerprintSHA256(cert))})
-	expectOutputContains(t, f.runArgs("operator", "add", authorizedKeyLine(cert)), 0, "A certificate counts as the key in it.")
-	expectOutputContains(t, f.runArgs("operator", "remove", authorizedKeyLine(cert)), 0)
+	expectOutputContains(t, f.runArgs("operator", "add", authorizedKeyLine(cert)), cli.Done, "A certificate counts as the key in it.")
+	expectOutputContains(t, f.runArgs("operator", "remove", authorizedKeyLine(cert)), cli.Done)
 	if n := f.State.Members().OperatorsLen(); n != 1 {
 		t.Errorf("%d operators are left", n)
 	}
@@ -161,10 +162,10 @@ func TestRemovingCertificateAlsoRemovesLegacyFingerprintEntry(t *testing.T) {
 func TestNodeRejectsFileArguments(t *testing.T) {
 	f := newAuditedCluster(t)
 	for _, line := range []string{"allow add", "allow sync", "key add NAME", "ban add"} {
-		expectOutputContains(t, f.runWithStdin(line+" ./keylist.go"), 2, "moniker admin "+line+" - < ./keylist.go")
+		expectOutputContains(t, f.runWithStdin(line+" ./keylist.go"), cli.Usage, "moniker admin "+line+" - < ./keylist.go")
 	}
-	expectOutputContains(t, f.runWithStdin("allow add id_ed25519.pub"), 2, "< id_ed25519.pub")
-	expectOutputContains(t, f.runWithStdin("ban add ann.pub"), 1, "write ./ann.pub")
+	expectOutputContains(t, f.runWithStdin("allow add id_ed25519.pub"), cli.Usage, "< id_ed25519.pub")
+	expectOutputContains(t, f.runWithStdin("ban add ann.pub"), cli.Failed, "write ./ann.pub")
 }
 
 func TestStdinIsNotReadUnlessRequested(t *testing.T) {
@@ -180,7 +181,7 @@ func TestStdinIsNotReadUnlessRequested(t *testing.T) {
 	// forwards its input. Nor may it do so in an SSH call with a terminal, which has no standard input.
 	for _, r := range []sshfront.AdminRequest{{}, {Who: alice, Width: 80}} {
 		r.Args, r.Stdin = []string{"motd", "set"}, iotest.ErrReader(io.ErrNoProgress)
-		expectOutputContains(t, newAuditedCluster(t).runRequest(r), 2, "TEXT is missing.", "motd set - < FILE")
+		expectOutputContains(t, newAuditedCluster(t).runRequest(r), cli.Usage, "TEXT is missing.", "motd set - < FILE")
 	}
 }
 
@@ -189,7 +190,7 @@ func TestCommandPrintsNoticeWhileWaitingForStdin(t *testing.T) {
 		f := newAuditedCluster(t)
 		in, typed := io.Pipe()
 		time.AfterFunc(time.Minute, func() { typed.Close() })
-		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, stdinNotice, "standard input has no key.")
+		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), cli.Usage, stdinNotice, "standard input has no key.")
 	})
 }
 
@@ -201,8 +202,8 @@ func TestSettingMotdPreservesIndentAndStripsColors(t *testing.T) {
 		func(f *fakeCluster) callResult { return f.runArgs("motd", "set", art) },
 	} {
 		f := newAuditedCluster(t)
-		expectExactOutput(t, run(f), 0, "", "")
-		expectOutputContains(t, f.runWithStdin("motd set", "\n"), 2, "standard input has none")
+		expectExactOutput(t, run(f), cli.Done, "", "")
+		expectOutputContains(t, f.runWithStdin("motd set", "\n"), cli.Usage, "standard input has none")
 		if got := f.State.Settings().Motd().Text; got != "   /\\\n  /__\\" {
 			t.Errorf("the message is %q", got)
 		}
@@ -213,8 +214,8 @@ func TestColorsAreStrippedFromReasonsAndNotes(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runArgs("allow", "add", newKey, "--note", "\x1b[1mann\x1b[m\r")
 	f.runArgs("mute", "add", "mallory", "--reason", "\x1b[31mspam\x1b[m\n")
-	expectOutputContains(t, f.run(0, "allow list --json"), 0, `"note":"ann"`)
-	expectOutputContains(t, f.run(0, "mute list --json"), 0, `"reason":"spam"`)
+	expectOutputContains(t, f.run(noTerminal, "allow list --json"), cli.Done, `"note":"ann"`)
+	expectOutputContains(t, f.run(noTerminal, "mute list --json"), cli.Done, `"reason":"spam"`)
 }
 
 func TestAllowlistMatchesFileAfterSync(t *testing.T) {
@@ -230,23 +231,23 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 		"added    " + d.fingerprint + "  -     dan\n" +
 		"1 added, 1 removed, 1 changed, 1 unchanged."
 	index := f.Index
-	expectExactOutput(t, f.runWithStdin("allow sync --dry-run", file...), 0, difference+" This was a dry run, so nothing was changed.\n", "")
-	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", file...), 0,
+	expectExactOutput(t, f.runWithStdin("allow sync --dry-run", file...), cli.Done, difference+" This was a dry run, so nothing was changed.\n", "")
+	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", file...), cli.Done,
 		`{"changes":[{"change":"removed","key":"`+c.fingerprint+`","identity":"`+c.fingerprint+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true,"stays_out":[]}`)
-	expectOutputContains(t, f.runWithStdin("allow sync"), 2, "has no key")
-	expectOutputContains(t, f.runWithStdin("allow sync", "# nobody", ""), 2, "has no key")
-	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "<html>"), 2, "line 2")
-	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "\xff"), 1, "cannot read")
-	expectOutputContains(t, f.runWithStdin("allow sync", "restrict "+b.line), 2, "option restrict")
-	expectOutputContains(t, f.runWithStdin("allow sync", a.line, b.line, c.line, d.line), 1, "the limit is 3")
-	expectOutputContains(t, f.runWithStdin("allow sync "+a.fingerprint), 2, "complete list")
+	expectOutputContains(t, f.runWithStdin("allow sync"), cli.Usage, "has no key")
+	expectOutputContains(t, f.runWithStdin("allow sync", "# nobody", ""), cli.Usage, "has no key")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "<html>"), cli.Usage, "line 2")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, "\xff"), cli.Failed, "cannot read")
+	expectOutputContains(t, f.runWithStdin("allow sync", "restrict "+b.line), cli.Usage, "option restrict")
+	expectOutputContains(t, f.runWithStdin("allow sync", a.line, b.line, c.line, d.line), cli.Failed, "the limit is 3")
+	expectOutputContains(t, f.runWithStdin("allow sync "+a.fingerprint), cli.Usage, "complete list")
 	cut := io.MultiReader(strings.NewReader(a.line+"\n"), iotest.ErrReader(io.ErrClosedPipe))
-	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: []string{"allow", "sync", "-"}, Stdin: cut}), cli.Failed, "cannot read")
 	if f.Index != index {
 		t.Fatal("a dry run or a refused file has changed something")
 	}
 
-	expectExactOutput(t, f.runWithStdin("allow sync", file...), 0, difference+"\n", "")
+	expectExactOutput(t, f.runWithStdin("allow sync", file...), cli.Done, difference+"\n", "")
 	if got := f.allowlistNotes(); !slices.Equal(got, []string{"ann", "ben b", "dan"}) {
 		t.Errorf("the list is %q", got)
 	}
@@ -255,7 +256,7 @@ func TestAllowlistMatchesFileAfterSync(t *testing.T) {
 		t.Errorf("the record has %s", got)
 	}
 	index = f.Index
-	expectExactOutput(t, f.runWithStdin("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false,"stays_out":[]}`+"\n", "")
+	expectExactOutput(t, f.runWithStdin("allow sync --json", file...), cli.Done, `{"changes":[],"unchanged":3,"dry_run":false,"stays_out":[]}`+"\n", "")
 	if f.Index != index {
 		t.Error("the second run has proposed something")
 	}
@@ -266,10 +267,10 @@ func TestAllowlistSyncNamesOperatorsOutsideFileAndRemovedKeysInIt(t *testing.T) 
 	f.runArgs("allow", "add", phone.line, string(alice)) // list the phone key before it is assigned to mallory
 	f.runArgs("key", "add", "mallory", phone.line)
 	f.runArgs("key", "add", "mallory", laptop.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 0,
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), cli.Done,
 		"0 added, 1 removed", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.runArgs("key", "remove", "mallory", phone.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), 1,
+	expectOutputContains(t, f.runWithStdin("allow sync", phone.line, laptop.line), cli.Failed,
 		"0 added, 0 removed", phone.fingerprint+" is in the file, but was removed from mallory")
 	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != keyFingerprint("laptop").Own() {
 		t.Errorf("the list is %+v", all)
@@ -284,27 +285,27 @@ func TestAllowlistSyncReportsAppliedChangesAfterPartialFailure(t *testing.T) {
 	}
 	f.failsFrom = f.Index + 1 + 200
 	got := f.runWithStdin("allow sync", file...)
-	expectOutputContains(t, got, 1, "200 added, 0 removed", "Only the changes that are shown")
+	expectOutputContains(t, got, cli.Failed, "200 added, 0 removed", "Only the changes that are shown")
 	if strings.Contains(got.err, "Nothing was changed") || len(f.allowlistNotes()) != 200 {
 		t.Errorf("%d entries after %s", len(f.allowlistNotes()), got.err)
 	}
 	f.failsFrom = 0
-	expectOutputContains(t, f.runWithStdin("allow sync", file...), 0, "184 added, 0 removed, 0 changed, 200 unchanged.")
+	expectOutputContains(t, f.runWithStdin("allow sync", file...), cli.Done, "184 added, 0 removed, 0 changed, 200 unchanged.")
 }
 
 func TestSecondKeyIsNotParsedAsComment(t *testing.T) {
 	f, a, b, c := newAuditedCluster(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
 	f.runArgs("operator", "add", a.line, b.line, c.line)
 	for _, second := range []string{"team.keys", "./keys/ben", "ben", strings.TrimPrefix(b.fingerprint, "SHA256:")} {
-		expectOutputContains(t, f.runArgs("operator", "remove", a.line, second), 2)
+		expectOutputContains(t, f.runArgs("operator", "remove", a.line, second), cli.Usage)
 	}
-	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" team.keys"), 2, "team.keys looks like a file")
-	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" ben"), 0, "one key, with the comment: ann ben")
-	expectOutputContains(t, f.runArgs("allow", "add", a.fingerprint, "team.keys"), 2, "looks like a file")
-	expectOutputContains(t, f.runArgs(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
-	expectOutputContains(t, f.runArgs("operator", "remove", "# interns\n# none", b.fingerprint, c.line), 0, "removed  "+b.fingerprint, "removed  "+c.fingerprint)
-	expectOutputContains(t, f.runWithStdin("allow add", a.line+"\r"+b.line+"\r", c.line), 2, "has another key")
-	expectOutputContains(t, f.runArgs("allow", "remove", a.line+"\r"+b.line+"\n"), 2, "has another key")
+	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" team.keys"), cli.Usage, "team.keys looks like a file")
+	expectOutputContains(t, f.runWithStdin("operator remove "+a.line+" ben"), cli.Done, "one key, with the comment: ann ben")
+	expectOutputContains(t, f.runArgs("allow", "add", a.fingerprint, "team.keys"), cli.Usage, "looks like a file")
+	expectOutputContains(t, f.runArgs(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), cli.Usage)
+	expectOutputContains(t, f.runArgs("operator", "remove", "# interns\n# none", b.fingerprint, c.line), cli.Done, "removed  "+b.fingerprint, "removed  "+c.fingerprint)
+	expectOutputContains(t, f.runWithStdin("allow add", a.line+"\r"+b.line+"\r", c.line), cli.Usage, "has another key")
+	expectOutputContains(t, f.runArgs("allow", "remove", a.line+"\r"+b.line+"\n"), cli.Usage, "has another key")
 }
 
 func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
@@ -313,18 +314,18 @@ func TestAmbiguousUnquotedTextIsRejected(t *testing.T) {
 		"allow add " + a.fingerprint + " --note Carol from HR", "allow add " + a.line + " --note Carol from HR", "allow add --note Carol " + a.fingerprint + " HR",
 		"motd set Scripts can use --json now", "motd set Down until 11:00 -- sorry",
 	} {
-		expectOutputContains(t, f.runWithStdin(line), 2, "unexpected argument")
+		expectOutputContains(t, f.runWithStdin(line), cli.Usage, "unexpected argument")
 	}
-	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), cli.Usage, "motd set - < FILE")
 	if f.State.Bans().AllowedLen() > 0 || f.State.Settings().Motd().Text != "" {
 		t.Errorf("the list has %q, and the message is %q", f.allowlistNotes(), f.State.Settings().Motd().Text)
 	}
-	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0,
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), cli.Done,
 		"so TEXT is: Type /help")
-	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
-	expectOutputContains(t, f.runWithStdin("motd set --- Welcome ---"), 2, "put -- before it")
+	expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), cli.Done, "so TEXT is: Scripts use\n")
+	expectOutputContains(t, f.runWithStdin("motd set --- Welcome ---"), cli.Usage, "put -- before it")
 	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {
-		expectOutputContains(t, f.runWithStdin(line), 0)
+		expectOutputContains(t, f.runWithStdin(line), cli.Done)
 	}
 }
 
@@ -333,7 +334,7 @@ func TestEmptyOperandOverSSHDoesNotReadStandardInput(t *testing.T) {
 	f, key := newAuditedCluster(t), generateKey("ann")
 	for _, command := range []string{"motd set", "operator add", "allow add", "allow sync", "key add mallory", "team sync"} {
 		in := strings.NewReader(key.line)
-		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields(command), EndsEmpty: true, Stdin: in, Who: alice}), 2, "is missing", "- < FILE")
+		expectOutputContains(t, f.runRequest(sshfront.AdminRequest{Args: strings.Fields(command), EndsEmpty: true, Stdin: in, Who: alice}), cli.Usage, "is missing", "- < FILE")
 		if in.Len() < len(key.line) {
 			t.Errorf("%s has read its input", command)
 		}
@@ -344,13 +345,13 @@ func TestAllowlistSyncDoesNotAdmitRemovedKey(t *testing.T) {
 	f, lost, other := newAuditedCluster(t), generateKey("lost"), generateKey("other")
 	f.runArgs("key", "add", "mallory", lost.line)
 	f.runArgs("key", "remove", "mallory", lost.line)
-	expectOutputContains(t, f.runWithStdin("allow sync", lost.line, other.line), 1, "1 added", "was removed from mallory")
-	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", lost.line, other.line), 1,
+	expectOutputContains(t, f.runWithStdin("allow sync", lost.line, other.line), cli.Failed, "1 added", "was removed from mallory")
+	expectOutputContains(t, f.runWithStdin("allow sync --dry-run --json", lost.line, other.line), cli.Failed,
 		`"stays_out":[{"nick":"mallory","key":"`+lost.fingerprint+`"}]`)
-	expectOutputContains(t, f.runWithStdin("allow sync", lost.line), 1, "every key of the file was removed")
+	expectOutputContains(t, f.runWithStdin("allow sync", lost.line), cli.Failed, "every key of the file was removed")
 	f.runArgs("key", "add", "mallory", generateKey("new").line)
-	expectOutputContains(t, f.runArgs("key", "remove", "mallory", string(mallory)), 0)
-	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory), other.line), 1, "0 added", "was removed from mallory")
+	expectOutputContains(t, f.runArgs("key", "remove", "mallory", string(mallory)), cli.Done)
+	expectOutputContains(t, f.runWithStdin("allow sync", string(mallory), other.line), cli.Failed, "0 added", "was removed from mallory")
 	if _, listed := f.State.Bans().Allowance(mallory); listed {
 		t.Error("mallory is on the list")
 	}

@@ -20,7 +20,7 @@ func TestLongListsAreReadInBatches(t *testing.T) {
 	const fixedLooks = 2 // the read barrier's check, and the read that follows it
 	for line, parts := range map[string]int64{"nick list": lease.Groups, "session list": lease.Groups, "room show lobby": 1 + 2*3} {
 		before := f.viewCalls.Load()
-		if got := f.run(80, line+" --json"); got.exit != 0 || !strings.Contains(got.out, `"nick":"n1000"`) {
+		if got := f.run(terminal, line+" --json"); got.exit != 0 || !strings.Contains(got.out, `"nick":"n1000"`) {
 			t.Errorf("%s: exit %d, %.80s %s", line, got.exit, got.out, got.err)
 		}
 		if viewCalls := f.viewCalls.Load() - before; viewCalls != parts+fixedLooks {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 )
@@ -43,11 +44,11 @@ func (f *fakeCluster) keysWithoutSession() string {
 
 func TestTurningAllowlistOnEndsSessionsThatItExcludes(t *testing.T) {
 	f := newClusterWithSessions(t)
-	expectExactOutput(t, f.run(0, "setting set allowlist 0"), 0, "", "")
+	expectExactOutput(t, f.run(noTerminal, "setting set allowlist 0"), cli.Done, "", "")
 	f.failsFrom = f.Index + 2 // after the audit entry and the setting
-	expectOutputContains(t, f.run(0, "setting set allowlist 1"), 1, "The allowlist is on, but sessions that it excludes may still be open.")
+	expectOutputContains(t, f.run(noTerminal, "setting set allowlist 1"), cli.Failed, "The allowlist is on, but sessions that it excludes may still be open.")
 	f.failsFrom = 0
-	expectExactOutput(t, f.run(0, "setting set allowlist 1"), 0, "", "Ended 1 session that the allowlist excludes.\n")
+	expectExactOutput(t, f.run(noTerminal, "setting set allowlist 1"), cli.Done, "", "Ended 1 session that the allowlist excludes.\n")
 	if got := f.keysWithoutSession(); got != "stranger" {
 		t.Errorf("the sessions of %q have ended", got)
 	}
@@ -66,11 +67,11 @@ func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 		{"setting set allowlist 0", "allow remove -", "ben", ""},
 	} {
 		f := newClusterWithSessions(t)
-		f.run(0, "setting set allowlist 1")
+		f.run(noTerminal, "setting set allowlist 1")
 		if c.before != "" {
-			expectOutputContains(t, f.runWithStdin(c.before, fingerprintLines(c.keys)), 0)
+			expectOutputContains(t, f.runWithStdin(c.before, fingerprintLines(c.keys)), cli.Done)
 		}
-		expectOutputContains(t, f.runWithStdin(c.command, fingerprintLines(c.keys)), 0)
+		expectOutputContains(t, f.runWithStdin(c.command, fingerprintLines(c.keys)), cli.Done)
 		if got := f.keysWithoutSession(); got != strings.TrimSpace(c.ended+" stranger") {
 			t.Errorf("%+v has ended the sessions of %q", c, got)
 		}
@@ -79,7 +80,7 @@ func TestRemovalEndsOnlySessionsThatItLocksOut(t *testing.T) {
 
 func TestRemovalFailsIfSessionsCannotBeEnded(t *testing.T) {
 	f := newClusterWithSessions(t)
-	f.run(0, "setting set allowlist 1")
+	f.run(noTerminal, "setting set allowlist 1")
 	f.failsFrom = f.Index + 2 // after the audit entry and the removal
-	expectOutputContains(t, f.runWithStdin("allow remove -", fingerprintLines("ben")), 1, "The list was changed, but sessions may still be open.")
+	expectOutputContains(t, f.runWithStdin("allow remove -", fingerprintLines("ben")), cli.Failed, "The list was changed, but sessions may still be open.")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -32,11 +33,11 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 	at := id.Session{Incarnation: inc2, Number: 0xc1}
 	f.mustApply(inc2, fsm.Claim{Session: at, Nick: nickWithSkeletons(t, "carol")})
 	for _, line := range commands {
-		expectExactOutput(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
+		expectExactOutput(t, f.run(terminal, strings.ReplaceAll(line, "NAME", "caroI")), cli.Failed, "",
 			"moniker: no user has the nickname caroI.\n  carol looks similar, but is another nickname.\n  To list all nicknames: moniker admin nick list\n")
 	}
 	for _, line := range []string{"ban remove caroI", "mute remove caroI", "session kick caroI"} {
-		if got := f.run(80, line); got.exit != 1 || strings.Contains(got.err, "carol") {
+		if got := f.run(terminal, line); got.exit != 1 || strings.Contains(got.err, "carol") {
 			t.Errorf("%s: exit status %d\n%s", line, got.exit, got.err)
 		}
 	}
@@ -47,7 +48,7 @@ func TestCommandsDoNotMatchLookalikeNick(t *testing.T) {
 		t.Errorf("carol is %+v", n)
 	}
 	for _, line := range commands[2:4] {
-		if got := f.run(80, strings.ReplaceAll(line, "NAME", "CAROL")); got.exit != 0 {
+		if got := f.run(terminal, strings.ReplaceAll(line, "NAME", "CAROL")); got.exit != 0 {
 			t.Errorf("%s: letters of another case are another nickname: %s", line, got.err)
 		}
 	}
@@ -60,10 +61,10 @@ func TestBanOfUnusedNickTargetsLastOwner(t *testing.T) {
 	f.restartNode1()
 	eve, alices := id.Session{Incarnation: inc3, Number: 1}, id.Session{Incarnation: inc2, Number: 0xc1}
 	f.mustApply(inc3, fsm.Attach{Session: eve, Identity: carol, Nick: nickWithSkeletons(t, "caroI")})
-	expectExactOutput(t, f.run(80, "nick release caroI"), 0, "caroI is free. 1 session ended.\n", "")
+	expectExactOutput(t, f.run(terminal, "nick release caroI"), cli.Done, "caroI is free. 1 session ended.\n", "")
 	f.mustApply(inc2, fsm.Claim{Session: alices, Nick: nickWithSkeletons(t, "carol")})
-	expectExactOutput(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This ban is permanent.\n")
-	expectExactOutput(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban add caroI"), cli.Done, "caroI (SHA256:cccccccc) is banned.\n", "This ban is permanent.\n")
+	expectExactOutput(t, f.run(terminal, "ban remove caroI"), cli.Done, "caroI is no longer banned.\n", "")
 }
 
 func TestWatchWarnsOfLookalikeNick(t *testing.T) {
@@ -74,6 +75,6 @@ func TestWatchWarnsOfLookalikeNick(t *testing.T) {
 		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "caroI")
 		f.mustApply(inc2, fsm.Claim{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Nick: nickWithSkeletons(t, "anna")})
 		synctest.Wait()
-		expectExactOutput(t, w.stop(), 0, watchHeader, "no user has the nickname caroI, but carol looks similar\n")
+		expectExactOutput(t, w.stop(), cli.Done, watchHeader, "no user has the nickname caroI, but carol looks similar\n")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -25,14 +26,14 @@ func newClusterWithUserAddresses(t *testing.T) *fakeCluster {
 
 func TestBanCommandListsOtherUsersAtSameAddress(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
-	expectExactOutput(t, f.run(0, "ban add mallory"), 0, "mallory (SHA256:wKSXdhsX) is banned. 1 session ended.\n"+
+	expectExactOutput(t, f.run(noTerminal, "ban add mallory"), cli.Done, "mallory (SHA256:wKSXdhsX) is banned. 1 session ended.\n"+
 		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "This ban is permanent.\n")
-	expectExactOutput(t, f.run(0, "ban add 192.0.2.0/24 --for 2h"), 0, "192.0.2.0/24 is banned for 2 h.\n2 users from there: carol, mallory.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "ban add 192.0.2.0/24 --for 2h"), cli.Done, "192.0.2.0/24 is banned for 2 h.\n2 users from there: carol, mallory.\n", "")
 }
 
 func TestBanWithAddressFlagBansUserAndAddresses(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
-	expectExactOutput(t, f.run(0, "ban add carol --address --for 1h"), 0, "carol (SHA256:cccccccc) is banned for 1 h. 2 sessions ended.\n"+
+	expectExactOutput(t, f.run(noTerminal, "ban add carol --address --for 1h"), cli.Done, "carol (SHA256:cccccccc) is banned for 1 h. 2 sessions ended.\n"+
 		"The address 192.0.2.7/32 is banned. 1 other user from there: mallory.\n"+
 		"The address 2001:db8:1:2::/64 is banned. No other user comes from there.\n", "")
 	for _, subject := range []string{string(carol), "192.0.2.7/32", "2001:db8:1:2::/64"} {
@@ -40,23 +41,23 @@ func TestBanWithAddressFlagBansUserAndAddresses(t *testing.T) {
 			t.Errorf("%s is banned: %v, %+v", subject, there, b)
 		}
 	}
-	expectExactOutput(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n",
+	expectExactOutput(t, f.run(noTerminal, "ban add "+newKey+" --address"), cli.Done, newKey+" is banned.\n",
 		"This ban is permanent.\nNo address of SHA256:nnnnnnnn is known.\n")
 }
 
 func TestOperatorCanBlockAndUnblockNicks(t *testing.T) {
 	f := newClusterWithUserAddresses(t)
-	expectExactOutput(t, f.run(0, "nick refuse a1ice"), 0, "No user can take the nickname a1ice.\n", "")
-	expectExactOutput(t, f.run(0, "nick refuse carol"), 0, "No user can take the nickname carol.\n",
+	expectExactOutput(t, f.run(noTerminal, "nick refuse a1ice"), cli.Done, "No user can take the nickname a1ice.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "nick refuse carol"), cli.Done, "No user can take the nickname carol.\n",
 		"carol has an owner, who keeps it.\n  To change that: moniker admin nick rename carol NEW\n")
-	expectExactOutput(t, f.run(0, "nick rename mallory guest7"), 0, "mallory is now called guest7.\n", "")
-	expectExactOutput(t, f.run(0, "nick refused"), 0, ""+
+	expectExactOutput(t, f.run(noTerminal, "nick rename mallory guest7"), cli.Done, "mallory is now called guest7.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "nick refused"), cli.Done, ""+
 		"NAME     TO               SINCE (UTC)  BY\n"+
 		"a1ice    everybody        10:52:08     a local user\n"+
 		"carol    everybody        10:52:08     a local user\n"+
 		"mallory  SHA256:wKSXdhsX  10:52:08     a local user\n", "")
-	expectExactOutput(t, f.run(0, "nick permit mallory"), 0, "mallory can be taken again.\n", "")
-	expectExactOutput(t, f.run(0, "nick permit mallory"), 1, "", "moniker: mallory is not refused.\n  To list all: moniker admin nick refused\n")
+	expectExactOutput(t, f.run(noTerminal, "nick permit mallory"), cli.Done, "mallory can be taken again.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "nick permit mallory"), cli.Failed, "", "moniker: mallory is not refused.\n  To list all: moniker admin nick refused\n")
 }
 
 func TestMessageDeleteRemovesAllMessagesOfUser(t *testing.T) {
@@ -66,8 +67,8 @@ func TestMessageDeleteRemovesAllMessagesOfUser(t *testing.T) {
 	for i := range 300 {
 		f.mustApply(inc3, fsm.Post{Session: her, Token: token, Room: "#lobby", Text: fmt.Sprint("buy ", i)})
 	}
-	expectExactOutput(t, f.run(0, "message delete mallory --yes"), 0, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
-	expectExactOutput(t, f.run(0, "message delete mallory --yes --room lobby --json"), 0, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
+	expectExactOutput(t, f.run(noTerminal, "message delete mallory --yes"), cli.Done, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
+	expectExactOutput(t, f.run(noTerminal, "message delete mallory --yes --room lobby --json"), cli.Done, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
 	if n := f.State.History().CountFrom("#lobby", mallory); n != 0 {
 		t.Errorf("%d are left", n)
 	}

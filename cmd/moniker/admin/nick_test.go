@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -50,5 +51,5 @@ func TestNickListCountsDownOnlyNicksThatWillBeFreed(t *testing.T) {
 
 func TestNickShowPromisesGuestNoGrace(t *testing.T) {
 	guest := nickJSON{Nick: "gus", Owner: id.Guest("1"), State: "held", Token: "1", Expires: new(int64(8800))}
-	expectOutputContains(t, callResult{out: describeNick(guest, id.Minute, 0)}, 0, "8.8 s left, then free")
+	expectOutputContains(t, callResult{out: describeNick(guest, id.Minute, 0)}, cli.Done, "8.8 s left, then free")
 }

@@ -91,16 +91,16 @@ func TestOldDataRefusesPlansAndReadsNoInput(t *testing.T) {
 func TestLostNodeCanBeReplacedOnOldData(t *testing.T) {
 	forEachOldLevel(t, func(t *testing.T, f *fakeCluster) {
 		for _, line := range []string{"backup", "node demote n2", "node promote n2", "node lead n1", "node remove n2", "token create", "token list"} {
-			if got := f.run(0, line); got.exit != cli.Done || strings.Contains(got.err, oldDataNote) {
+			if got := f.run(noTerminal, line); got.exit != cli.Done || strings.Contains(got.err, oldDataNote) {
 				t.Errorf("%s: %+v", line, got)
 			}
 		}
 		tokens := f.State.Members().Tokens()
-		expectOutputContains(t, f.run(0, "token revoke "+tokens[len(tokens)-1].ID), cli.Done)
+		expectOutputContains(t, f.run(noTerminal, "token revoke "+tokens[len(tokens)-1].ID), cli.Done)
 		if _, stays := f.State.Members().Named("n2"); stays {
 			t.Error("n2 is still a member")
 		}
-		if got := f.run(0, "token secret revoke"); f.State.Level() < fsm.KindSetSecret.Level() {
+		if got := f.run(noTerminal, "token secret revoke"); f.State.Level() < fsm.KindSetSecret.Level() {
 			expectExactOutput(t, got, cli.NoLeader, "", oldDataRefusal)
 		} else {
 			expectOutputContains(t, got, cli.Done)
@@ -113,10 +113,10 @@ func TestLostNodeCanBeReplacedOnOldData(t *testing.T) {
 
 func TestReadingCommandsSayThatDataIsOld(t *testing.T) {
 	f := newClusterOnOldData(t, 1)
-	expectExactOutput(t, f.run(0, "audit --json"), cli.Done, "[]\n", oldDataNote+"\n")
-	expectOutputContains(t, f.run(0, "nick list --stale"), cli.Done, "alice", oldDataNote)
-	expectExactOutput(t, f.run(0, "setting get retention.age"), cli.NoLeader, "", oldDataRefusal)
-	expectExactOutput(t, f.run(0, "room list --closed"), cli.NoLeader, "", oldDataRefusal)
+	expectExactOutput(t, f.run(noTerminal, "audit --json"), cli.Done, "[]\n", oldDataNote+"\n")
+	expectOutputContains(t, f.run(noTerminal, "nick list --stale"), cli.Done, "alice", oldDataNote)
+	expectExactOutput(t, f.run(noTerminal, "setting get retention.age"), cli.NoLeader, "", oldDataRefusal)
+	expectExactOutput(t, f.run(noTerminal, "room list --closed"), cli.NoLeader, "", oldDataRefusal)
 }
 
 // replayingNode is a Node that replays the raise to the newest level during its first read barrier.
@@ -180,12 +180,12 @@ func TestStatusShowsWhyOldDataAdmitsNoUsers(t *testing.T) {
 			"n1 admits no users yet: " + oldDataReason + "\n"
 		const answer = "Safe to stop a node: no, because the data on n1 is not up to date.\n"
 		for line, end := range map[string]string{"status": want + answer, "status --check": want + answer, "node list": want} {
-			if got := f.run(0, line); got.exit != cli.Done || !strings.HasSuffix(got.out, end) || got.err != "" {
+			if got := f.run(noTerminal, line); got.exit != cli.Done || !strings.HasSuffix(got.out, end) || got.err != "" {
 				t.Errorf("%s: %+v", line, got)
 			}
 		}
-		expectOutputContains(t, f.run(0, "status --strict"), cli.Degraded, "the cluster is degraded: "+oldDataProblem)
-		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true`, `"admits_no_users":"`+oldDataReason)
+		expectOutputContains(t, f.run(noTerminal, "status --strict"), cli.Degraded, "the cluster is degraded: "+oldDataProblem)
+		expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"degraded":true`, `"admits_no_users":"`+oldDataReason)
 	}
 }
 
@@ -217,11 +217,11 @@ func TestUpgradeWaitsForAutomaticRaise(t *testing.T) {
 
 func TestUpgradeNamesNodeThatBlocksConversion(t *testing.T) {
 	forEachOldLevel(t, func(t *testing.T, f *fakeCluster) {
-		expectExactOutput(t, f.run(0, "upgrade"), cli.Failed, "", "moniker: "+oldDataProblem+".\n  Nothing was changed.\n"+
+		expectExactOutput(t, f.run(noTerminal, "upgrade"), cli.Failed, "", "moniker: "+oldDataProblem+".\n  Nothing was changed.\n"+
 			"  n2 is unreachable and ran an older release: install v1.4.0 there and start it. Only if it is lost for good, remove it: moniker admin node remove n2\n")
 		f.status.Nodes[1].Knows = fsm.Newest
-		expectExactOutput(t, f.run(0, "upgrade"), cli.NoLeader, "", oldDataRefusal)
+		expectExactOutput(t, f.run(noTerminal, "upgrade"), cli.NoLeader, "", oldDataRefusal)
 		f.readErr = cluster.ErrNoLeader
-		expectOutputContains(t, f.run(0, "upgrade"), cli.NoLeader, "no leader", oldDataReason)
+		expectOutputContains(t, f.run(noTerminal, "upgrade"), cli.NoLeader, "no leader", oldDataReason)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -21,21 +22,21 @@ const n1IsDownLine = "Safe to stop a node: no, because n1 is unreachable.\n"
 
 func TestStatusOutput(t *testing.T) {
 	f, newest := newEmptyCluster(t), fmt.Sprint(fsm.Newest)
-	expectExactOutput(t, f.run(80, "status"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "status"), cli.Done, ""+
 		"leader n3   term 5   quorum yes, 2 of 3 voters up   cluster time 1 h 12 min\n"+
 		"NODE  VOTER  STATE             APPLIED  SESSIONS  SSH             RELEASE\n"+
 		"n1    yes    unreachable, 6 s   18,224         -  127.0.0.1:2201  -\n"+
 		"n2    yes    up                 18,231         1  127.0.0.1:2202  v1.4.0\n"+
 		"n3    yes    leader             18,231         0  127.0.0.1:2203  v1.4.0\n"+
 		newestLevelLine+n1IsDownLine, "")
-	expectExactOutput(t, f.run(40, "status"), 0, ""+
+	expectExactOutput(t, f.run(narrowTerminal, "status"), cli.Done, ""+
 		"leader n3   term 5\n"+
 		"NODE  VOTER  STATE             APPLIED\n"+
 		"n1    yes    unreachable, 6 s   18,224\n"+
 		"n2    yes    up                 18,231\n"+
 		"n3    yes    leader             18,231\n"+
 		newestLevelLine+n1IsDownLine, "")
-	expectExactOutput(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
+	expectExactOutput(t, f.run(narrowTerminal, "status -o json"), cli.Done, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
 		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
 		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
 		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true,"nodes_healthy":false}`+"\n", "")
@@ -45,7 +46,7 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Slow = &cluster.Slow{Node: "n2", Link: true, Took: 312_400 * time.Microsecond}
 	f.status.Nodes[0].Ahead, f.status.Nodes[1].Ahead, f.status.Nodes[2].Ahead = -5*time.Minute, time.Second, 2*time.Second
-	expectExactOutput(t, f.run(40, "status"), 0, ""+
+	expectExactOutput(t, f.run(narrowTerminal, "status"), cli.Done, ""+
 		"leader n3   term 5\n"+
 		"NODE  VOTER  STATE             APPLIED\n"+
 		"n1    yes    unreachable, 6 s   18,224\n"+
@@ -56,7 +57,7 @@ func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {
 		"The clock of n3 is 2 s ahead of the other nodes' clocks.\n"+
 		newestLevelLine+n1IsDownLine, "")
 	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
-	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) ||
+	if out := f.run(narrowTerminal, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) ||
 		!strings.Contains(out, `"clock_ahead_ms":-300000`) {
 		t.Error(out)
 	}
@@ -81,25 +82,25 @@ func TestStatusExplainsMissingLeader(t *testing.T) {
 	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
 	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
 		"n2 has lost a membership change, so it does not stand for election.\n  " + cluster.StaleConfigurationAdvice
-	if out := f.run(80, "status").out; !strings.Contains(out, want) {
+	if out := f.run(terminal, "status").out; !strings.Contains(out, want) {
 		t.Error(out)
 	}
-	if out := f.run(80, "status -o json").out; !strings.Contains(out, `"waits_for_leader":"n3 runs`) || strings.Count(out, `"stale_configuration":true`) != 1 {
+	if out := f.run(terminal, "status -o json").out; !strings.Contains(out, `"waits_for_leader":"n3 runs`) || strings.Count(out, `"stale_configuration":true`) != 1 {
 		t.Error(out)
 	}
 }
 
 func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	f := newEmptyCluster(t)
-	if got := f.run(80, "status --check"); got != f.run(80, "status") || got.exit != 0 {
+	if got := f.run(terminal, "status --check"); got != f.run(terminal, "status") || got.exit != 0 {
 		t.Errorf("with a majority: exit %d\n%s%s", got.exit, got.out, got.err)
 	}
 	const do = "  Users can still read, and their new messages are queued. To see more: moniker admin status\n"
 	f.status.Quorum = false
-	expectExactOutput(t, f.run(80, "status --check --json"), 3, "",
+	expectExactOutput(t, f.run(terminal, "status --check --json"), cli.NoLeader, "",
 		"moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It has no contact with a leader.\n"+do)
 	f.status.Nodes[0].Reachable = true
-	expectExactOutput(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It has no contact with a leader.\n"+do)
+	expectExactOutput(t, f.run(terminal, "status --check"), cli.NoLeader, "", "moniker: no leader: n1 reaches 3 of 3 voters. It has no contact with a leader.\n"+do)
 }
 
 // The last node of three waits for a leader, so it is reachable but does not serve.
@@ -111,7 +112,7 @@ func TestCommandsCountVotersAlikeWithoutMajority(t *testing.T) {
 		{Name: "n1", Voter: true, Reachable: true, NotServing: "waiting"}, {Name: "n2", Voter: true}, {Name: "n3", Voter: true},
 	}
 	for _, line := range []string{"status", "status --check", "nick list"} {
-		if got := f.run(80, line); !strings.Contains(got.out+got.err, " 1 of 3 voters") {
+		if got := f.run(terminal, line); !strings.Contains(got.out+got.err, " 1 of 3 voters") {
 			t.Errorf("%s does not count 1 of 3 voters:\n%s%s", line, got.out, got.err)
 		}
 	}
@@ -120,12 +121,12 @@ func TestCommandsCountVotersAlikeWithoutMajority(t *testing.T) {
 func TestStatusDoesNotCountNonServingNodeAsUp(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Nodes[0].Reachable, f.status.Nodes[0].NotServing = true, "read-only"
-	got := f.run(80, "status --strict")
+	got := f.run(terminal, "status --strict")
 	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no messages (read-only).") ||
 		!strings.Contains(got.out, "3 of 3 voters reachable, 2 serving") || !strings.Contains(got.out, "n1    yes    read-only") {
 		t.Errorf("got %+v", got)
 	}
-	if out := f.run(80, "status --json").out; strings.Count(out, `"not_serving":"read-only"`) != 1 || !strings.Contains(out, `"degraded":true`) {
+	if out := f.run(terminal, "status --json").out; strings.Count(out, `"not_serving":"read-only"`) != 1 || !strings.Contains(out, `"degraded":true`) {
 		t.Errorf("the JSON is %s", out)
 	}
 }
@@ -135,14 +136,14 @@ func TestStatusNamesStalledDisk(t *testing.T) {
 	n := &f.status.Nodes[0]
 	n.Reachable, n.NotServing, n.DiskStall = true, "waiting", 4*time.Second
 	const line = "The disk of n1 has been stalled for 4 s."
-	if got := f.run(80, "status --strict"); got.exit != 6 || !strings.Contains(got.out, line) || !strings.Contains(got.err, "the disk of n1 is stalled") {
+	if got := f.run(terminal, "status --strict"); got.exit != 6 || !strings.Contains(got.out, line) || !strings.Contains(got.err, "the disk of n1 is stalled") {
 		t.Errorf("got %+v", got)
 	}
-	if out := f.run(80, "status --json").out; strings.Count(out, `"disk_stalled_ms":4000`) != 1 {
+	if out := f.run(terminal, "status --json").out; strings.Count(out, `"disk_stalled_ms":4000`) != 1 {
 		t.Errorf("the JSON is %s", out)
 	}
 	f.status.Quorum = false
-	if got := f.run(80, "status --check"); got.exit != 3 || !strings.Contains(got.err, line) {
+	if got := f.run(terminal, "status --check"); got.exit != 3 || !strings.Contains(got.err, line) {
 		t.Errorf("without a quorum: %+v", got)
 	}
 }
@@ -150,65 +151,65 @@ func TestStatusNamesStalledDisk(t *testing.T) {
 func TestStrictStatusReportsADegradedCluster(t *testing.T) {
 	f := newEmptyCluster(t)
 	const do = "  The chat continues. Bring all voters back before you stop another node.\n"
-	expectExactOutput(t, f.run(80, "status --check --strict"), 6, f.run(80, "status").out, "moniker: the cluster is degraded: n1 is unreachable.\n"+do)
+	expectExactOutput(t, f.run(terminal, "status --check --strict"), cli.Degraded, f.run(terminal, "status").out, "moniker: the cluster is degraded: n1 is unreachable.\n"+do)
 	f.status.Nodes[1].Lag = 42 * time.Second
-	expectExactOutput(t, f.run(80, "status --strict --json"), 6, f.run(80, "status --json").out,
+	expectExactOutput(t, f.run(terminal, "status --strict --json"), cli.Degraded, f.run(terminal, "status --json").out,
 		"moniker: the cluster is degraded: n1 is unreachable, n2 is at least 42 s behind.\n"+do)
-	if got := f.run(80, "status --check"); got.exit != 0 || !strings.Contains(got.out, "n2    yes    behind, 42 s") {
+	if got := f.run(terminal, "status --check"); got.exit != 0 || !strings.Contains(got.out, "n2    yes    behind, 42 s") {
 		t.Errorf("without --strict: %+v", got)
 	}
 	f.status.Nodes[0].Voter, f.status.Nodes[1].Lag = false, time.Second
-	if got := f.run(80, "status --strict --json"); got.exit != 0 || !strings.Contains(got.out, `"degraded":false`) || !strings.Contains(got.out, `"lag_ms":1000`) {
+	if got := f.run(terminal, "status --strict --json"); got.exit != 0 || !strings.Contains(got.out, `"degraded":false`) || !strings.Contains(got.out, `"lag_ms":1000`) {
 		t.Errorf("with a non-voter that is down, and a short lag: %+v", got)
 	}
 	f.status.Quorum = false
-	if got := f.run(80, "status --strict"); got != f.run(80, "status --check") || got.exit != 3 {
+	if got := f.run(terminal, "status --strict"); got != f.run(terminal, "status --check") || got.exit != 3 {
 		t.Errorf("without a majority: %+v", got)
 	}
-	if got := f.run(80, "status --json"); !strings.Contains(got.out, `"degraded":true`) {
+	if got := f.run(terminal, "status --json"); !strings.Contains(got.out, `"degraded":true`) {
 		t.Errorf("without a majority: %+v", got)
 	}
 }
 
 func TestNickListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "nick list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "nick list"), cli.Done, ""+
 		"NAME     STATE  TOKEN  LEFT       KEY              SESSIONS\n"+
 		"alice    held       2  in use     SHA256:JKd708Me  n2\n"+
 		"mallory  grace      1  9 min 8 s  SHA256:wKSXdhsX  -\n", "")
-	expectExactOutput(t, f.run(40, "nick list"), 0, ""+
+	expectExactOutput(t, f.run(narrowTerminal, "nick list"), cli.Done, ""+
 		"NAME     STATE  TOKEN  LEFT\n"+
 		"alice    held       2  in use\n"+
 		"mallory  grace      1  9 min 8 s\n", "")
-	expectExactOutput(t, f.run(40, "nick list --json"), 0,
+	expectExactOutput(t, f.run(narrowTerminal, "nick list --json"), cli.Done,
 		`[{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]},`+
 			`{"nick":"mallory","owner":"SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw","state":"grace","registered":false,"token":"1","expires_in_ms":548800,"sessions":[]}]`+"\n", "")
 }
 
 func TestNickDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "nick show ALICE"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "nick show ALICE"), cli.Done, ""+
 		"alice     held, fencing token 2; 8.8 s left, then 10 min of grace\n"+
 		"key       SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg\n"+
 		"session   n2-4fc1 on n2 since 10:52:07 UTC\n", "")
-	expectExactOutput(t, f.run(80, "nick show mallory"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "nick show mallory"), cli.Done, ""+
 		"mallory   grace, fencing token 1; 9 min 8 s left, then free\n"+
 		"key       SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw\n", "")
-	expectExactOutput(t, f.run(80, "nick show alice --json"), 0,
+	expectExactOutput(t, f.run(terminal, "nick show alice --json"), cli.Done,
 		`{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]}`+"\n", "")
-	expectExactOutput(t, f.run(80, "nick show bob"), 1, "", "moniker: no user has the nickname bob.\n  To list all nicknames: moniker admin nick list\n")
-	expectExactOutput(t, f.run(80, "nick show a:b"), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(terminal, "nick show bob"), cli.Failed, "", "moniker: no user has the nickname bob.\n  To list all nicknames: moniker admin nick list\n")
+	expectExactOutput(t, f.run(terminal, "nick show a:b"), cli.Failed, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
 
 func TestSessionListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "session list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "session list"), cli.Done, ""+
 		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
 		"n2-4fc1  alice  n2    10:52:07     1 s ago     -        SHA256:JKd708Me  -\n", "")
-	expectExactOutput(t, f.run(40, "session list"), 0, ""+
+	expectExactOutput(t, f.run(narrowTerminal, "session list"), cli.Done, ""+
 		"SESSION  NAME   NODE  SINCE (UTC)\n"+
 		"n2-4fc1  alice  n2    10:52:07\n", "")
-	expectExactOutput(t, f.run(40, "session list -o json"), 0,
+	expectExactOutput(t, f.run(narrowTerminal, "session list -o json"), cli.Done,
 		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null,"purpose":"terminal"}]`+"\n", "")
 }
 
@@ -218,27 +219,27 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 	f.mustApply(alice.Live[0].Incarnation, fsm.SetAway{Session: alice.Live[0], Token: alice.Token, Away: true, Text: "lunch"})
 	f.advanceTime(4 * time.Second)
 	f.mustApply(0, fsm.Tick{})
-	expectExactOutput(t, f.run(80, "session list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "session list"), cli.Done, ""+
 		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
 		"n2-4fc1  alice  n2    10:52:07     4 s ago     -        SHA256:JKd708Me  4 s\n", "")
-	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":"terminal"}]`) {
+	if got := f.run(narrowTerminal, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":"terminal"}]`) {
 		t.Errorf("%s", got)
 	}
 }
 
 func TestRoomListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "room list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "room list"), cli.Done, ""+
 		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  ARCHIVED  BYTES  TOPIC\n"+
 		"#lobby        2         0  no       -            0      0  -\n", "")
-	expectExactOutput(t, f.run(80, "room list --json"), 0,
+	expectExactOutput(t, f.run(terminal, "room list --json"), cli.Done,
 		`[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":0,"archived_bytes":0}]`+"\n", "")
 }
 
 func TestSettingListOutput(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.mustApply(inc1, fsm.SetSetting{Name: setting.RateLines, Value: 600})
-	wide := f.run(80, "setting list").out
+	wide := f.run(terminal, "setting list").out
 	for _, row := range []string{
 		"SETTING                      VALUE    DEFAULT  WHAT\n",
 		"idle.away                       5m         5m  idle time after which a user i...\n",
@@ -254,24 +255,24 @@ func TestSettingListOutput(t *testing.T) {
 	if got := f.run(52, "setting list").out; strings.Contains(got, "WHAT") {
 		t.Errorf("in 52 cells there is no room for sentences:\n%s", got)
 	}
-	if got := f.run(0, "setting list").out; strings.Contains(got, "...") {
+	if got := f.run(noTerminal, "setting list").out; strings.Contains(got, "...") {
 		t.Errorf("without a terminal nothing is cut:\n%s", got)
 	}
-	if got := f.run(0, "setting list").out; !strings.Contains(got,
+	if got := f.run(noTerminal, "setting list").out; !strings.Contains(got,
 		"sessions per user; at the limit, a new terminal ends another session and a command is refused\n") {
 		t.Errorf("the help of limit.sessions does not say which session ends:\n%s", got)
 	}
-	expectExactOutput(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
-	expectExactOutput(t, f.run(80, "setting set rate.burst 10s"), 2, "", "moniker: \"10s\" is not a whole number.\n  rate.burst is between 1 and 10000.\n")
-	expectExactOutput(t, f.run(80, "setting set limit.text 4001"), 1, "", "moniker: limit.text is between 100 and 4000.\n")
-	expectExactOutput(t, f.run(80, "setting get unproven"), 1, "", "moniker: there is no setting unproven.\n  Did you mean limit.address.unproven?\n")
-	expectExactOutput(t, f.run(80, "setting get rate.lines -o json"), 0,
+	expectExactOutput(t, f.run(terminal, "setting set rate.lines 0"), cli.Failed, "", "moniker: rate.lines is between 1 and 600000.\n")
+	expectExactOutput(t, f.run(terminal, "setting set rate.burst 10s"), cli.Usage, "", "moniker: \"10s\" is not a whole number.\n  rate.burst is between 1 and 10000.\n")
+	expectExactOutput(t, f.run(terminal, "setting set limit.text 4001"), cli.Failed, "", "moniker: limit.text is between 100 and 4000.\n")
+	expectExactOutput(t, f.run(terminal, "setting get unproven"), cli.Failed, "", "moniker: there is no setting unproven.\n  Did you mean limit.address.unproven?\n")
+	expectExactOutput(t, f.run(terminal, "setting get rate.lines -o json"), cli.Done,
 		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines per minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 }
 
 func TestRoomDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
-	expectExactOutput(t, f.run(80, "room show lobby"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "room show lobby"), cli.Done, ""+
 		"#lobby    2 members, 1 connected\n"+
 		"messages  0 stored\n"+
 		"archive   0 messages, 0 bytes\n"+
@@ -280,18 +281,18 @@ func TestRoomDetailsOutput(t *testing.T) {
 	session := id.Session{Incarnation: inc2, Number: 0xc1}
 	f.mustApply(inc2, fsm.Join{Session: session, Token: 2, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	f.mustApply(inc2, fsm.Post{Session: session, Token: 2, Room: "#ops", Text: "nobody reads this here"})
-	expectExactOutput(t, f.run(80, "room show #OPS"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "room show #OPS"), cli.Done, ""+
 		"#ops      1 member, 1 connected\n"+
 		"messages  1 stored, newest at 10:52:08 UTC\n"+
 		"archive   1 message, 118 bytes\n"+
 		"since     10:52:08 UTC\n"+
 		"mods      alice\n"+
 		"online    alice\n", "")
-	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
+	expectExactOutput(t, f.run(terminal, "room show ops --json"), cli.Done,
 		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"default":false,"keeps_ms":null,"closed":false,"archived":1,"archived_bytes":118,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"invited":[],"bans":[],"mutes":[]}`+"\n", "")
-	expectExactOutput(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
-	expectExactOutput(t, f.run(80, "room show a:b"), 1, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
+	expectExactOutput(t, f.run(terminal, "room show dev"), cli.Failed, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
+	expectExactOutput(t, f.run(terminal, "room show a:b"), cli.Failed, "", "moniker: Rooms are named like nicknames. \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 }
 
 // createModeratedRoom creates the private room #ops with alice as room operator. The room has a topic, slow mode, one
@@ -321,7 +322,7 @@ func TestRoomDetailsIncludeReadOnlyMode(t *testing.T) {
 	createModeratedRoom(f)
 	f.mustApply(inc2, fsm.SetReadOnly{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", On: true})
 	for line, want := range map[string]string{"room show ops": "; read-only", "room show ops --json": `"read_only":true`} {
-		if got := f.run(80, line).out; !strings.Contains(got, want) {
+		if got := f.run(terminal, line).out; !strings.Contains(got, want) {
 			t.Errorf("%s: %s", line, got)
 		}
 	}
@@ -331,21 +332,21 @@ func TestRoomDetailsIncludeInvitedAndLockedOutUsers(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
 	f.mustApply(inc2, fsm.Invite{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", Who: mallory})
-	expectOutputContains(t, f.run(80, "room show ops"), 0, "online    alice\ninvited   mallory\nbanned")
+	expectOutputContains(t, f.run(terminal, "room show ops"), cli.Done, "online    alice\ninvited   mallory\nbanned")
 	f.mustApply(inc2, fsm.Ban{What: ban.Out, Subject: string(mallory)})
-	expectOutputContains(t, f.run(80, "room show ops"), 0, "invited   mallory\nlocked    mallory\n")
-	expectOutputContains(t, f.run(80, "room show ops --json"), 0,
+	expectOutputContains(t, f.run(terminal, "room show ops"), cli.Done, "invited   mallory\nlocked    mallory\n")
+	expectOutputContains(t, f.run(terminal, "room show ops --json"), cli.Done,
 		`"invited":[{"nick":"mallory","identity":"`+string(mallory)+`","connected":false,"operator":false,"locked":true}]`)
 }
 
 func TestRoomDetailsIncludeModerationState(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
-	expectExactOutput(t, f.run(80, "room list"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "room list"), cli.Done, ""+
 		"ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW    ARCHIVED  BYTES  TOPIC\n"+
 		"#lobby        3         0  no       -              0      0  -\n"+
 		"#ops          1         0  yes      30.0 s         0      0  the pager\n", "")
-	expectExactOutput(t, f.run(80, "room show ops"), 0, ""+
+	expectExactOutput(t, f.run(terminal, "room show ops"), cli.Done, ""+
 		"#ops      1 member, 1 connected; private; slow: 30.0 s between two messages of a user\n"+
 		"topic     the pager\n"+
 		"messages  0 stored\n"+
@@ -355,7 +356,7 @@ func TestRoomDetailsIncludeModerationState(t *testing.T) {
 		"online    alice\n"+
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
-	expectExactOutput(t, f.run(80, "room show ops --json"), 0,
+	expectExactOutput(t, f.run(terminal, "room show ops --json"), cli.Done,
 		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","default":false,"keeps_ms":null,"closed":false,"archived":0,"archived_bytes":0,"connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
 			`"invited":[],"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
@@ -380,15 +381,15 @@ func TestEmptyListHasOnlyHeader(t *testing.T) {
 		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
 		"operator list": "KEY  NOTE  SINCE (UTC)  BY  NAME\n",
 	} {
-		expectExactOutput(t, f.run(80, line), 0, want, "")
-		expectExactOutput(t, f.run(80, line+" --json"), 0, "[]\n", "")
+		expectExactOutput(t, f.run(terminal, line), cli.Done, want, "")
+		expectExactOutput(t, f.run(terminal, line+" --json"), cli.Done, "[]\n", "")
 	}
 }
 
 func TestTablesNeverWrap(t *testing.T) {
 	f := newPopulatedCluster(t)
 	createModeratedRoom(f)
-	f.run(80, "ban add mallory --for 2h --reason spam-and-worse")
+	f.run(terminal, "ban add mallory --for 2h --reason spam-and-worse")
 	for _, line := range []string{"status", "nick list", "session list", "node list", "setting list", "operator list",
 		"token list", "room list", "ban list", "mute list", "allow list"} {
 		for width := 24; width <= 100; width++ {
@@ -408,7 +409,7 @@ func TestTablesNeverWrap(t *testing.T) {
 func TestColorOutputHasSameTextAsPlainOutput(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.status.Quorum = false
-	plain := f.run(80, "status").out
+	plain := f.run(terminal, "status").out
 	color := f.runRequest(sshfront.AdminRequest{Args: []string{"status"}, Width: 80, Color: true}).out
 	if !strings.Contains(color, "\x1b[1munreachable, 6 s\x1b[0m") {
 		t.Errorf("trouble is not bold: %q", color)
@@ -420,10 +421,10 @@ func TestColorOutputHasSameTextAsPlainOutput(t *testing.T) {
 
 func TestStaleStatusShowsAge(t *testing.T) {
 	f := newEmptyCluster(t)
-	want := f.run(80, "status")
-	expectExactOutput(t, f.run(80, "status --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
-	want = f.run(80, "status --json")
-	expectExactOutput(t, f.run(80, "status --json --stale"), 0, want.out, "n1's own copy, up to 41 s old\n")
+	want := f.run(terminal, "status")
+	expectExactOutput(t, f.run(terminal, "status --stale"), cli.Done, want.out, "n1's own copy, up to 41 s old\n")
+	want = f.run(terminal, "status --json")
+	expectExactOutput(t, f.run(terminal, "status --json --stale"), cli.Done, want.out, "n1's own copy, up to 41 s old\n")
 }
 
 func TestFailedJSONOutputIsNotUsageError(t *testing.T) {
@@ -455,8 +456,8 @@ func TestLongListIsShortenedWithoutTryingEveryLength(t *testing.T) {
 func TestNickHistoryDoesNotReportReleaseAsQuit(t *testing.T) {
 	f := newPopulatedCluster(t)
 	f.mustApply(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	expectOutputContains(t, f.run(80, "nick history alice"), 0, "/quit or /release\n")
-	expectOutputContains(t, f.run(80, "nick history alice --json"), 0, `"why":"/quit"`)
+	expectOutputContains(t, f.run(terminal, "nick history alice"), cli.Done, "/quit or /release\n")
+	expectOutputContains(t, f.run(terminal, "nick history alice --json"), cli.Done, `"why":"/quit"`)
 }
 
 func TestStalledVoterDoesNotCountForDemotionOfAnother(t *testing.T) {
@@ -466,6 +467,6 @@ func TestStalledVoterDoesNotCountForDemotionOfAnother(t *testing.T) {
 		{Name: "n2", ID: node2, Voter: true, Reachable: true},
 		{Name: "n3", ID: node3, Voter: true, Reachable: true, DiskStall: 7 * time.Second},
 	}
-	expectExactOutput(t, f.run(80, "node demote n2"), 1, "", "moniker: demoting n2 leaves 1 of 2 voters up, and a majority is 2.\n"+
+	expectExactOutput(t, f.run(terminal, "node demote n2"), cli.Failed, "", "moniker: demoting n2 leaves 1 of 2 voters up, and a majority is 2.\n"+
 		"  The disk of n3 has been stalled for 7 s. The node continues when its disk does.\n")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 )
 
@@ -33,7 +34,7 @@ func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 		"setting set retention.bytes 0": "", "room keep ops 1y": "", "room keep new nothing": "",
 	} {
 		f := newClusterWithOldMessages(t)
-		f.run(0, "setting set retention.bytes 4GB")
+		f.run(noTerminal, "setting set retention.bytes 4GB")
 		rules := func() [3]any {
 			ops, _ := f.State.Rooms().Room("#ops")
 			other, _ := f.State.Rooms().Room("#new")
@@ -44,13 +45,13 @@ func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 		if goes := want == ""; !strings.Contains(question, want) || goes != (question == "") || goes != (r.exit == 0) || goes != (rules() != before) {
 			t.Errorf("%s asked %q and ended with %+v", line, question, r)
 		}
-		if r := f.run(0, line); want != "" && (!strings.Contains(r.err, "add --yes") || r.exit != 1 || rules() != before) {
+		if r := f.run(noTerminal, line); want != "" && (!strings.Contains(r.err, "add --yes") || r.exit != 1 || rules() != before) {
 			t.Errorf("%s, without a terminal: %+v", line, r)
 		}
 		if r, _ := f.runWithPrompt(line, fixedAnswer("y")); r.exit != 0 || rules() == before {
 			t.Errorf("%s, with yes: %+v", line, r)
 		}
-		if r := f.run(0, line); r.exit != 0 {
+		if r := f.run(noTerminal, line); r.exit != 0 {
 			t.Errorf("%s, repeated: %+v", line, r)
 		}
 	}
@@ -58,17 +59,17 @@ func TestRetentionChangePromptsOnlyIfItErasesMessages(t *testing.T) {
 
 func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 	f := newClusterWithOldMessages(t)
-	expectExactOutput(t, f.run(0, "setting set retention.age 30d"), 0, "", "retention.age is 30 d. That erases 0 messages now.\n")
+	expectExactOutput(t, f.run(noTerminal, "setting set retention.age 30d"), cli.Done, "", "retention.age is 30 d. That erases 0 messages now.\n")
 	for _, line := range []string{
 		"setting set retention.age 6m --yes", "setting set retention.age 1y6m", "room keep ops 1w6m", "setting set retention.bytes 4G",
 		"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s",
 		"room keep ops 0", "room keep ops 31d", "room keep ops forever",
 	} {
-		if r := f.run(0, line); r.exit != 2 {
+		if r := f.run(noTerminal, line); r.exit != 2 {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
-	expectExactOutput(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
+	expectExactOutput(t, f.run(noTerminal, "setting set retention.age forever"), cli.Done, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
 	if got := f.State.Retention(); got != (fsm.Retention{}) {
 		t.Errorf("the retention is %+v", got)
 	}
@@ -76,21 +77,21 @@ func TestRetentionRejectsAmbiguousOrOutOfRangeValues(t *testing.T) {
 
 func TestRoomDetailsIncludeRetentionPeriodAndArchiveSize(t *testing.T) {
 	f := newClusterWithOldMessages(t)
-	expectExactOutput(t, f.run(0, "room keep ops 30d"), 0, "",
+	expectExactOutput(t, f.run(noTerminal, "room keep ops 30d"), cli.Done, "",
 		"#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
-	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
+	if r := f.run(noTerminal, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
 		t.Errorf("got %s", r.out)
 	}
-	f.run(0, "setting set retention.age 20d")
-	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 20 d\n") {
+	f.run(noTerminal, "setting set retention.age 20d")
+	if r := f.run(noTerminal, "room show ops"); !strings.Contains(r.out, "; keeps messages for 20 d\n") {
 		t.Errorf("with a shorter retention.age: %s", r.out)
 	}
 }
 
 func TestErasingUserWarnsAboutRoomsThatLoseAllMessages(t *testing.T) {
 	f := newClusterWithOldMessages(t)
-	f.run(0, "room keep ops 1y")
-	if r := f.run(0, "person forget alice"); !strings.HasPrefix(r.err, "alice is the last member of #ops. ") {
+	f.run(noTerminal, "room keep ops 1y")
+	if r := f.run(noTerminal, "person forget alice"); !strings.HasPrefix(r.err, "alice is the last member of #ops. ") {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -102,7 +103,7 @@ func TestRetentionChangeReportsNumberOfErasedMessages(t *testing.T) {
 		"setting set retention.bytes 1MB --yes --json": "retention.bytes is 1,000,000 bytes. That erases 53 messages now",
 		"room keep ops nothing --yes":                  "#ops keeps no messages. That erases 300 messages now.",
 	} {
-		if r := newClusterWithOldMessages(t).run(0, line); r.exit != 0 || r.out != "" || !strings.HasPrefix(r.err, want) {
+		if r := newClusterWithOldMessages(t).run(noTerminal, line); r.exit != 0 || r.out != "" || !strings.HasPrefix(r.err, want) {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
@@ -114,8 +115,8 @@ func TestLoweringHistoryLimitErasesNoMessage(t *testing.T) {
 	for range 25 {
 		u[0].post("#ops", "hello")
 	}
-	expectExactOutput(t, f.run(0, "setting set limit.history.messages 20"), 0, "", "")
-	expectOutputContains(t, f.run(0, "room export ops"), 0, "25 messages of #ops exported")
+	expectExactOutput(t, f.run(noTerminal, "setting set limit.history.messages 20"), cli.Done, "", "")
+	expectOutputContains(t, f.run(noTerminal, "room export ops"), cli.Done, "25 messages of #ops exported")
 }
 
 func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
@@ -124,7 +125,7 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 	f.status.Nodes[1].ErasedBySize.Messages = 1200
 	for line, want := range map[string]string{"status": "retention.bytes has erased 1,200 messages so far",
 		"status --json": `"erased_by_size":{"messages":1200,`} {
-		if r := f.run(0, line); !strings.Contains(r.out, want) {
+		if r := f.run(noTerminal, line); !strings.Contains(r.out, want) {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
@@ -133,7 +134,7 @@ func TestStatusCountsMessagesErasedBySizeLimit(t *testing.T) {
 func TestErasingUserReportsHowManyMessagesOtherUsersLose(t *testing.T) {
 	f, u := newClusterWithUsers(t)
 	u[1].apply(fsm.Post{To: "alice", Text: "hello"}.By)
-	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {
+	if r := f.run(noTerminal, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {
 		t.Errorf("got %+v", r)
 	}
 }

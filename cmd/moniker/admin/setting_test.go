@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/sshfront"
 )
@@ -20,18 +21,18 @@ func TestSettingsAcceptHumanReadableValues(t *testing.T) {
 		{"limit.history.bytes", "256KiB", "262,144 bytes", "262144"},
 		{"limit.all.names", "1,000,000", "1,000,000", "1000000"},
 	} {
-		expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"setting", "set", c.name, c.typed}}), 0, "", c.name+" is "+c.said+".\n")
-		expectExactOutput(t, f.run(80, "setting get "+c.name), 0, c.stored+"\n", "")
+		expectExactOutput(t, f.runRequest(sshfront.AdminRequest{Args: []string{"setting", "set", c.name, c.typed}}), cli.Done, "", c.name+" is "+c.said+".\n")
+		expectExactOutput(t, f.run(terminal, "setting get "+c.name), cli.Done, c.stored+"\n", "")
 	}
-	expectExactOutput(t, f.run(80, "setting set guests yes --json"), 0, "", "")
-	expectExactOutput(t, f.run(80, "setting set guests maybe"), 2, "", "moniker: \"maybe\" is neither on nor off.\n  guests is between 0 and 1.\n")
-	expectExactOutput(t, f.run(80, "setting set lease.grace forever"), 1, "", "moniker: lease.grace is between 0s and 7d.\n")
+	expectExactOutput(t, f.run(terminal, "setting set guests yes --json"), cli.Done, "", "")
+	expectExactOutput(t, f.run(terminal, "setting set guests maybe"), cli.Usage, "", "moniker: \"maybe\" is neither on nor off.\n  guests is between 0 and 1.\n")
+	expectExactOutput(t, f.run(terminal, "setting set lease.grace forever"), cli.Failed, "", "moniker: lease.grace is between 0s and 7d.\n")
 }
 
 func TestDurationFlagsEchoParsedValue(t *testing.T) {
 	f := newAuditedCluster(t)
-	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for 1w1min"), 0, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
-	expectExactOutput(t, f.run(80, "ban add 192.0.2.0/24 --for forever"), 0, "192.0.2.0/24 is banned.\n", "This ban is permanent.\n")
+	expectExactOutput(t, f.run(terminal, "ban add 192.0.2.0/24 --for 1w1min"), cli.Done, "192.0.2.0/24 is banned for 7 d 1 min.\n", "")
+	expectExactOutput(t, f.run(terminal, "ban add 192.0.2.0/24 --for forever"), cli.Done, "192.0.2.0/24 is banned.\n", "This ban is permanent.\n")
 	for _, since := range []string{"1w", "2 hours ago", "2001-01-31", "2001-01-31 08:00", "forever"} {
 		if got := f.runRequest(sshfront.AdminRequest{Args: []string{"audit", "--since", since}}); !strings.Contains(got.out, "ban add") {
 			t.Errorf("--since %s: %+v", since, got)
@@ -46,13 +47,13 @@ func TestSettingsShowDefaultInForce(t *testing.T) {
 	} {
 		f := newDefaultCluster(t, level)
 		for name, value := range defaults {
-			expectOutputContains(t, f.run(0, "setting list --json"), 0, fmt.Sprintf(`{"name":%q,"value":%q,"default":%[2]q,`, name, value))
+			expectOutputContains(t, f.run(noTerminal, "setting list --json"), cli.Done, fmt.Sprintf(`{"name":%q,"value":%q,"default":%[2]q,`, name, value))
 		}
 	}
 }
 
 func TestAdmittingGuestsWarnsIfAllowlistKeepsThemOut(t *testing.T) {
 	f := newDefaultCluster(t, fsm.Newest)
-	expectOutputContains(t, f.run(0, "setting set guests 1"), 0, "The allowlist is on, and keeps guests out.", "setting set allowlist 0")
-	expectExactOutput(t, f.run(0, "setting set guests 0"), 0, "", "")
+	expectOutputContains(t, f.run(noTerminal, "setting set guests 1"), cli.Done, "The allowlist is on, and keeps guests out.", "setting set allowlist 0")
+	expectExactOutput(t, f.run(noTerminal, "setting set guests 0"), cli.Done, "", "")
 }

@@ -41,12 +41,12 @@ func TestStatusReportsOnlyUnhealthyArchives(t *testing.T) {
 	} {
 		f := newClusterWithArchives(t)
 		c.change(f.status.Nodes[0].Archive)
-		got := f.run(0, "status --strict")
+		got := f.run(noTerminal, "status --strict")
 		if got.exit != c.exit || !strings.Contains(got.out, c.text) || !strings.Contains(got.out, "\narchive 4,312 messages, 2.0 GB\n") ||
 			strings.Contains(got.out, "of n2") {
 			t.Errorf("want %d and %q, got %+v", c.exit, c.text, got)
 		}
-		if got := f.run(0, "status --json").out; !strings.Contains(got, c.json) {
+		if got := f.run(noTerminal, "status --json").out; !strings.Contains(got, c.json) {
 			t.Errorf("no %s in %s", c.json, got)
 		}
 	}
@@ -76,10 +76,10 @@ func TestRemovingNodeWithOnlyCopyOfMessagesRequiresAcceptLossFlag(t *testing.T) 
 	} {
 		f := newClusterWithArchives(t)
 		c.change(&f.status.Nodes[0], &f.status.Nodes[1], &f.status.Nodes[2])
-		got := f.run(0, "node remove n2")
+		got := f.run(noTerminal, "node remove n2")
 		if refused := strings.Contains(got.err, "--accept-loss n2"); refused != c.refused || refused != (got.exit != cli.Done) {
 			t.Errorf("%s: %+v", name, got)
-		} else if refused && f.run(0, "node remove n2 --accept-loss").exit != cli.Done {
+		} else if refused && f.run(noTerminal, "node remove n2 --accept-loss").exit != cli.Done {
 			t.Errorf("%s: the option does not help", name)
 		}
 	}
@@ -108,7 +108,7 @@ func TestBackupOfIncompleteArchiveSuggestsAnotherNode(t *testing.T) {
 func TestExportWarnsOfLostMessages(t *testing.T) {
 	f := newClusterWithArchives(t)
 	f.status.Nodes[0].Archive.Lost = archival.Ranges{{Through: 5}}
-	if r := f.run(0, "room export lobby"); r.exit != cli.Done || !strings.Contains(r.err, "may be missing") {
+	if r := f.run(noTerminal, "room export lobby"); r.exit != cli.Done || !strings.Contains(r.err, "may be missing") {
 		t.Errorf("got %+v", r)
 	}
 }

@@ -15,14 +15,14 @@ func TestStrictStatusSaysThatOnlyBackupsFail(t *testing.T) {
 	f.status.Nodes[0].BackupFailure = cluster.BackupFailure{Cause: "no directory", RetryIn: 40 * time.Second}
 	f.status.Nodes[1].BackupFailure = cluster.BackupFailure{Cause: "no space", RetryIn: 10 * time.Minute}
 	f.status.Nodes[2].BackupFailure = cluster.BackupFailure{Cause: "no progress"}
-	plain := f.run(0, "status --check")
+	plain := f.run(noTerminal, "status --check")
 	expectOutputContains(t, plain, cli.Done, "Backups fail on n1: no directory.\n  It tries again in 40 s.\n"+
 		"Backups fail on n2: no space.\n  It tries again in 10 min, or sooner if you restart it.\n"+
 		"Backups fail on n3: no progress.\narchive ")
-	expectExactOutput(t, f.run(0, "status --strict"), cli.Degraded, plain.out,
+	expectExactOutput(t, f.run(noTerminal, "status --strict"), cli.Degraded, plain.out,
 		"moniker: the cluster is degraded: only backups fail on n1, n2, n3.\n"+
 			"  All voters are healthy, so this need not delay a restart or an upgrade.\n")
-	expectOutputContains(t, f.run(0, "status --json"), cli.Done,
+	expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done,
 		`"degraded":true,"nodes_healthy":true`, `"backup_failure":{"cause":"no directory","retry_in_ms":40000}`)
 }
 
@@ -35,10 +35,10 @@ func TestFailingBackupsHideNoOtherProblem(t *testing.T) {
 		f := newClusterWithArchives(t)
 		f.status.Nodes[1].BackupFailure.Cause = "no space"
 		change(&f.status)
-		if got := f.run(0, "status --strict"); !strings.Contains(got.err, want) || strings.Contains(got.err, "only backups") {
+		if got := f.run(noTerminal, "status --strict"); !strings.Contains(got.err, want) || strings.Contains(got.err, "only backups") {
 			t.Errorf("want %q, got %+v", want, got)
 		}
-		if got := f.run(0, "status --json").out; !strings.Contains(got, `"degraded":true,"nodes_healthy":false`) {
+		if got := f.run(noTerminal, "status --json").out; !strings.Contains(got, `"degraded":true,"nodes_healthy":false`) {
 			t.Errorf("with %q: %s", want, got)
 		}
 	}
@@ -52,7 +52,7 @@ func TestFailingBackupsHideNoOtherProblem(t *testing.T) {
 func TestCauseOfBackupFailureCannotControlTheTerminal(t *testing.T) {
 	f := newClusterWithArchives(t)
 	f.status.Nodes[0].BackupFailure.Cause = "open /a\x1b[2Jb"
-	if got := f.run(0, "status").out; strings.Contains(got, "\x1b") {
+	if got := f.run(noTerminal, "status").out; strings.Contains(got, "\x1b") {
 		t.Errorf("%q", got)
 	}
 }

@@ -24,11 +24,11 @@ func TestStrictStatusFailsOnLowDiskSpace(t *testing.T) {
 		f.status.Nodes[0].Disk = store.Space{Size: 1e12, Free: c.free}
 		f.status.Nodes[0].Archive = nil // the disk is reported even without an archive
 		f.status.RefusesMessages = c.refuses
-		got := f.run(0, "status --strict")
+		got := f.run(noTerminal, "status --strict")
 		if got.exit != c.exit || !strings.Contains(got.out, c.text) || strings.Contains(got.out, diskAdvice) != (c.text != "") {
 			t.Errorf("want %d and %q, got %+v", c.exit, c.text, got)
 		}
-		if got := f.run(0, "status --json").out; !strings.Contains(got, c.json) {
+		if got := f.run(noTerminal, "status --json").out; !strings.Contains(got, c.json) {
 			t.Errorf("no %s in %s", c.json, got)
 		}
 	}

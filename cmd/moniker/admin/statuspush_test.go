@@ -47,17 +47,17 @@ func TestStatusSaysWhetherPhonesRing(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newClusterLedByFirstNode(t)
-			want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
+			want := strings.Replace(f.run(noTerminal, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
 			f.status.Nodes[0].Push, f.status.Nodes[1].Push, f.status.Nodes[2].Push = c.n1, c.n2, c.n3
-			expectExactOutput(t, f.run(0, "status --check"), cli.Done, want, "")
+			expectExactOutput(t, f.run(noTerminal, "status --check"), cli.Done, want, "")
 			if c.problem == "" {
-				expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
-				expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":false,"nodes_healthy":true`)
+				expectExactOutput(t, f.run(noTerminal, "status --strict"), cli.Done, want, "")
+				expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"degraded":false,"nodes_healthy":true`)
 				return
 			}
-			expectExactOutput(t, f.run(0, "status --strict"), cli.Degraded, want, "moniker: the cluster is degraded: only "+c.problem+".\n"+
+			expectExactOutput(t, f.run(noTerminal, "status --strict"), cli.Degraded, want, "moniker: the cluster is degraded: only "+c.problem+".\n"+
 				"  All voters are healthy, so this need not delay a restart or an upgrade.\n")
-			expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":true`)
+			expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":true`)
 		})
 	}
 }
@@ -77,11 +77,11 @@ func TestStatusJSONHasPushFailuresOfVotersOnly(t *testing.T) {
 	f.status.Nodes[0].Push = pushReport(pushstate.Working, "")
 	f.status.Nodes[2].Push = pushReport(pushstate.Failing, "no --push")
 	f.status.Nodes[2].Voter = false
-	if got := f.run(0, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "push_failure") {
+	if got := f.run(noTerminal, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "push_failure") {
 		t.Errorf("%+v", got)
 	}
 	f.status.Nodes[1].Push = pushReport(pushstate.Limited, "HTTP 429")
-	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"push_failure":{"state":"limited","cause":"HTTP 429"}`)
+	expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"push_failure":{"state":"limited","cause":"HTTP 429"}`)
 }
 
 func TestOnlyServingVoterIsNamedAsStandIn(t *testing.T) {
@@ -89,7 +89,7 @@ func TestOnlyServingVoterIsNamedAsStandIn(t *testing.T) {
 	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "no answer")
 	f.status.Nodes[1].Push, f.status.Nodes[1].NotServing = pushReport(pushstate.Working, ""), "read-only"
 	f.status.Nodes[2].Push, f.status.Nodes[2].Voter = pushReport(pushstate.Working, ""), false
-	expectOutputContains(t, f.run(0, "status"), cli.Done, "Pushes fail on n1: no answer.\nPhones may stay silent")
+	expectOutputContains(t, f.run(noTerminal, "status"), cli.Done, "Pushes fail on n1: no answer.\nPhones may stay silent")
 }
 
 func TestFailingPushesHideNoOtherProblem(t *testing.T) {
@@ -98,10 +98,10 @@ func TestFailingPushesHideNoOtherProblem(t *testing.T) {
 	f.status.Nodes[1].BackupFailure.Cause = "no space"
 	f.status.Nodes[2].Reachable = false
 	const want = "degraded: n3 is unreachable, backups fail on n2, and pushes fail on n1.\n  The chat continues. Bring all voters back"
-	if got := f.run(0, "status --strict"); !strings.Contains(got.err, want) {
+	if got := f.run(noTerminal, "status --strict"); !strings.Contains(got.err, want) {
 		t.Errorf("want %q, got %+v", want, got)
 	}
-	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":false`)
+	expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"degraded":true,"nodes_healthy":false`)
 }
 
 func closedTopicReport(state pushstate.State, topic string) cluster.PushReport {
@@ -128,23 +128,23 @@ func TestStatusSaysHowToOpenTopicForTaps(t *testing.T) {
 		},
 	} {
 		f := newClusterLedByFirstNode(t)
-		want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
+		want := strings.Replace(f.run(noTerminal, "status").out, "\narchive ", "\n"+c.lines+"archive ", 1)
 		for i, topic := range []string{c.n1, c.n2, c.n3} {
 			f.status.Nodes[i].Push = closedTopicReport(pushstate.Working, topic)
 		}
-		expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
-		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"closed_topic":"`+c.n2+`"`)
-		expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"degraded":false`)
+		expectExactOutput(t, f.run(noTerminal, "status --strict"), cli.Done, want, "")
+		expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"closed_topic":"`+c.n2+`"`)
+		expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"degraded":false`)
 	}
 }
 
 func TestStatusNamesOtherCausesOfFailingTapsWithoutCommands(t *testing.T) {
 	f := newClusterLedByFirstNode(t)
 	const line = `n2 cannot receive taps of the button "I am coming": the stream is silent.`
-	want := strings.Replace(f.run(0, "status").out, "\narchive ", "\n"+line+"\narchive ", 1)
+	want := strings.Replace(f.run(noTerminal, "status").out, "\narchive ", "\n"+line+"\narchive ", 1)
 	f.status.Nodes[1].Push = cluster.PushReport{State: string(pushstate.Working), TapFailure: "the stream is silent"}
-	expectExactOutput(t, f.run(0, "status --strict"), cli.Done, want, "")
-	expectOutputContains(t, f.run(0, "status --json"), cli.Done, `"tap_failure":{"cause":"the stream is silent"}`)
+	expectExactOutput(t, f.run(noTerminal, "status --strict"), cli.Done, want, "")
+	expectOutputContains(t, f.run(noTerminal, "status --json"), cli.Done, `"tap_failure":{"cause":"the stream is silent"}`)
 }
 
 func TestStatusShowsClosedTopicOnlyIfOpeningItBringsButton(t *testing.T) {
@@ -165,7 +165,7 @@ func TestStatusShowsClosedTopicOnlyIfOpeningItBringsButton(t *testing.T) {
 		f.status.Nodes[2].Push = closedTopicReport(c.state, "answers-a")
 		f.status.Nodes[2].Voter = c.voter
 		for _, command := range []string{"status", "status --json"} {
-			if got := f.run(0, command).out; strings.Contains(got, "answers-a") != c.shown {
+			if got := f.run(noTerminal, command).out; strings.Contains(got, "answers-a") != c.shown {
 				t.Errorf("%+v: %s prints:\n%s", c, command, got)
 			}
 		}
@@ -177,7 +177,7 @@ func TestPushReportCannotControlTheTerminal(t *testing.T) {
 	f.status.Nodes[0].Push = pushReport(pushstate.Failing, "a\x1b[2Jb")
 	f.status.Nodes[1].Push = closedTopicReport(pushstate.Working, "a\x1b[2Jb")
 	f.status.Nodes[2].Push = cluster.PushReport{TapFailure: "a\x1b[2Jb"}
-	if got := f.run(0, "status").out; strings.Contains(got, "\x1b") {
+	if got := f.run(noTerminal, "status").out; strings.Contains(got, "\x1b") {
 		t.Errorf("%q", got)
 	}
 }

@@ -57,11 +57,11 @@ func TestStatusSaysWhetherNodeMayBeStopped(t *testing.T) {
 			f := newEmptyCluster(t)
 			f.status.Nodes[0].Reachable = true
 			c.change(f)
-			_, answer, _ := strings.Cut(f.run(80, "status").out, "\nSafe to stop a node: ")
+			_, answer, _ := strings.Cut(f.run(terminal, "status").out, "\nSafe to stop a node: ")
 			if strings.TrimSpace(answer) != c.answer {
 				t.Errorf("the answer is %q, want %q", answer, c.answer)
 			}
-			if out := f.run(80, "status --json").out; strings.Contains(out, `"nodes_healthy":true`) != c.healthy {
+			if out := f.run(terminal, "status --json").out; strings.Contains(out, `"nodes_healthy":true`) != c.healthy {
 				t.Errorf("nodes_healthy is not %v: %s", c.healthy, out)
 			}
 		})

@@ -32,13 +32,13 @@ func (f *fakeCluster) runLocally(line, input string) callResult {
 
 func TestStatusReportsSuspendedLoginsAsDegraded(t *testing.T) {
 	f := newSuspendedCluster(t)
-	expectOutputContains(t, f.run(0, "status --check"), cli.Done,
+	expectOutputContains(t, f.run(noTerminal, "status --check"), cli.Done,
 		"\nLogins are suspended after a restore", "admin team sync FILE\n", "admin allow sync FILE\n", "admin setting set allowlist 1\n")
-	expectOutputContains(t, f.run(0, "status --strict --json"), cli.Degraded,
+	expectOutputContains(t, f.run(noTerminal, "status --strict --json"), cli.Degraded,
 		`"degraded":true`, `"logins_suspended":true`, "degraded: logins are suspended after a restore or recovery.", "admin team sync FILE\n")
-	expectOutputContains(t, f.run(0, "setting get allowlist --json"), cli.Done, `"value":"1"`, `"set_by":"restore"`)
-	f.run(0, "setting set allowlist 1")
-	if got := f.run(0, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "suspended") {
+	expectOutputContains(t, f.run(noTerminal, "setting get allowlist --json"), cli.Done, `"value":"1"`, `"set_by":"restore"`)
+	f.run(noTerminal, "setting set allowlist 1")
+	if got := f.run(noTerminal, "status --strict --json"); got.exit != cli.Done || strings.Contains(got.out, "suspended") {
 		t.Errorf("after logins were resumed: %+v", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/sshfront"
 )
 
@@ -25,15 +26,15 @@ func TestTeamSyncFailsWhileFileListsRemovedKey(t *testing.T) {
 	if got := f.runRequest(teamRequest("", file)); got.out != "" {
 		t.Errorf("the team differs from the file, and the sync prints %q", got.out)
 	}
-	expectOutputContains(t, f.runRequest(teamRequest("", file+"cy")), 1, "lists a removed key", "cy was not changed")
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk"), 0, "as before")
+	expectOutputContains(t, f.runRequest(teamRequest("", file+"cy")), cli.Failed, "lists a removed key", "cy was not changed")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben desk"), cli.Done, "as before")
 }
 
 func TestBanDoesNotFailSync(t *testing.T) {
 	f := newTeamOfThree(t)
-	expectOutputContains(t, f.run(0, "ban add ben"), 0)
-	expectOutputContains(t, f.syncTeam("", "ann ann", "ben ben", "cy cy"), 0, "ben is in the file, but is banned")
-	expectOutputContains(t, f.runRequest(syncRequest("allow", "", "ann", "ben", "cy")), 0)
+	expectOutputContains(t, f.run(noTerminal, "ban add ben"), cli.Done)
+	expectOutputContains(t, f.syncTeam("", "ann ann", "ben ben", "cy cy"), cli.Done, "ben is in the file, but is banned")
+	expectOutputContains(t, f.runRequest(syncRequest("allow", "", "ann", "ben", "cy")), cli.Done)
 }
 
 func TestSyncThatListsRemovedKeyResumesLogins(t *testing.T) {
@@ -44,7 +45,7 @@ func TestSyncThatListsRemovedKeyResumesLogins(t *testing.T) {
 		f.State.SuspendLogins()
 		f.Index++
 		got := f.runRequest(syncRequest(command, name, "laptop", "lost"))
-		expectOutputContains(t, got, 1, "lists a removed key")
+		expectOutputContains(t, got, cli.Failed, "lists a removed key")
 		if f.State.LoginsSuspended() || f.loginIdentity("laptop") == "" || f.loginIdentity("lost") != "" {
 			t.Errorf("after %s sync, logins are suspended, or the list is wrong: %v", command, f.State.ListedKeys())
 		}
@@ -53,25 +54,25 @@ func TestSyncThatListsRemovedKeyResumesLogins(t *testing.T) {
 
 func TestTeamFileBeyondLimitIsRefusedInTwoLines(t *testing.T) {
 	f := newTeamOfThree(t)
-	f.run(0, "setting set limit.allowed 4")
+	f.run(noTerminal, "setting set limit.allowed 4")
 	team := teamFile("ann ann", "ben ben", "cy cy")
 	long := team + teamFile("dee dee", "eve eve")
-	expectExactOutput(t, f.runRequest(teamRequest("--yes", long)), 1, "", ""+
+	expectExactOutput(t, f.runRequest(teamRequest("--yes", long)), cli.Failed, "", ""+
 		"moniker: nothing was changed, because the file has 5 entries, and the limit is 4.\n"+
 		"  To allow more: moniker admin setting set limit.allowed 5\n")
 	if got := f.runRequest(teamRequest("", team+strings.Repeat("dee\n", 5))); got.exit != 1 || strings.Count(got.err, "\n") != 2 {
 		t.Errorf("a file with many skipped lines exits with %d: %s", got.exit, got.err)
 	}
-	f.run(0, "setting set limit.allowed 5")
-	expectOutputContains(t, f.runRequest(teamRequest("", long)), 0, "5 users")
+	f.run(noTerminal, "setting set limit.allowed 5")
+	expectOutputContains(t, f.runRequest(teamRequest("", long)), cli.Done, "5 users")
 }
 
 func TestLinesThatTakeNoRoomDoNotCountAgainstLimit(t *testing.T) {
 	f, team := newTeamOfThree(t), teamFile("ann ann", "ben ben", "cy cy")
 	f.runRequest(teamRequest("", team+teamFile("ann lost")))
 	f.runRequest(teamRequest("", team))
-	f.run(0, "setting set limit.allowed 1") // below the size of the list
-	expectOutputContains(t, f.runRequest(teamRequest("", "# a comment\n\n"+team+team+"ann\n")), 0, "as before")
-	expectOutputContains(t, f.runRequest(teamRequest("", team+teamFile("ann lost"))), 1, "lists a removed key")
-	expectOutputContains(t, f.syncTeam("", "ann ann", "ben ben"), 0, "left")
+	f.run(noTerminal, "setting set limit.allowed 1") // below the size of the list
+	expectOutputContains(t, f.runRequest(teamRequest("", "# a comment\n\n"+team+team+"ann\n")), cli.Done, "as before")
+	expectOutputContains(t, f.runRequest(teamRequest("", team+teamFile("ann lost"))), cli.Failed, "lists a removed key")
+	expectOutputContains(t, f.syncTeam("", "ann ann", "ben ben"), cli.Done, "left")
 }

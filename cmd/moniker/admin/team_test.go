@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -67,21 +68,21 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
 	f.expectNoChange(teamRequest("--dry-run --json", file), 0,
 		`{"change":"joined","nick":"ann","key":null,"note":null},{"change":"key added","nick":"ann","key":"`+string(keyFingerprint("laptop")))
-	expectExactOutput(t, f.runRequest(teamRequest("", file)), 0,
+	expectExactOutput(t, f.runRequest(teamRequest("", file)), cli.Done,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys can log in.\n",
 		"alice loses the operator rights. To undo that, sync a file that admits this user, and run: moniker admin operator add "+string(alice)+"\n")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - < 5 changes: ann joined, ann key added SHA256:") {
 		t.Errorf("the audit has %s", got)
 	}
 	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false,"in_doubt":[],"stays_out":[]}`)
-	expectOutputContains(t, f.run(0, "nick show ann"), 0, "does not expire")
+	expectOutputContains(t, f.run(noTerminal, "nick show ann"), cli.Done, "does not expire")
 	f.advanceTime(time.Second)
 	f.mustApply(0, fsm.Tick{})
-	expectOutputContains(t, f.run(0, "nick show ann --json"), 0, `"expires_in_ms":7776000000,`, `"team":true`)
+	expectOutputContains(t, f.run(noTerminal, "nick show ann --json"), cli.Done, `"expires_in_ms":7776000000,`, `"team":true`)
 	for _, line := range []string{"nick release ann", "nick unregister ann", "nick rename ann anna", "nick reserve ann " + newKey} {
-		expectOutputContains(t, f.run(0, line), 1, "ann is a nickname of the team", "team sync")
+		expectOutputContains(t, f.run(noTerminal, line), cli.Failed, "ann is a nickname of the team", "team sync")
 	}
-	expectOutputContains(t, f.run(0, "key add ann "+newKey), 0, "Change its file too")
+	expectOutputContains(t, f.run(noTerminal, "key add ann "+newKey), cli.Done, "Change its file too")
 }
 
 func TestTeamSyncToleratesFileEncodingAndFormatting(t *testing.T) {
@@ -105,7 +106,7 @@ func TestTeamSyncToleratesFileEncodingAndFormatting(t *testing.T) {
 		"twice":          file + strings.ReplaceAll(file, "zoë", "Zoë"),
 	} {
 		t.Run(name, func(t *testing.T) {
-			expectExactOutput(t, newAuditedCluster(t).runRequest(teamRequest("", saved)), 0, want.out, want.err)
+			expectExactOutput(t, newAuditedCluster(t).runRequest(teamRequest("", saved)), cli.Done, want.out, want.err)
 		})
 	}
 }
@@ -145,7 +146,7 @@ func TestTeamSyncRemovesLeaverDespiteConflict(t *testing.T) {
 		f.mustApply(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
 		file := teamFile("new first") + teamFile(pairs...)
 		f.expectNoChange(teamRequest("--dry-run --yes", file), 1, wantMessage, "left")
-		expectOutputContains(t, f.runRequest(teamRequest("--yes", file)), 1, wantMessage, "left")
+		expectOutputContains(t, f.runRequest(teamRequest("--yes", file)), cli.Failed, wantMessage, "left")
 		if f.loginIdentity("desk") != "" || f.loginIdentity("first") == "" {
 			t.Errorf("%s: the list is %v", wantMessage, f.State.ListedKeys())
 		}
@@ -181,8 +182,8 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 	} {
 		f, file := newAuditedCluster(t), teamFile("zed zed", c.pair)
 		f.syncTeam("", "zed zed", "ann lost", "ann phone", "ben desk")
-		expectOutputContains(t, f.syncTeam("", "zed zed", "ann phone"), 0, "left")
-		expectOutputContains(t, f.runRequest(teamRequest("", file)), 1, wantMessage, "--confirm "+strings.Fields(c.pair)[0])
+		expectOutputContains(t, f.syncTeam("", "zed zed", "ann phone"), cli.Done, "left")
+		expectOutputContains(t, f.runRequest(teamRequest("", file)), cli.Failed, wantMessage, "--confirm "+strings.Fields(c.pair)[0])
 		f.expectNoChange(teamRequest("", file), 1, wantMessage)
 		f.expectNoChange(teamRequest("--dry-run", file), 0, wantMessage)
 		f.expectNoChange(teamRequest("--dry-run --yes", file), 0, wantMessage, "You have agreed")
@@ -191,7 +192,7 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		if strings.HasPrefix(wantMessage, "new keys") {
 			r.Args = append(r.Args, "--confirm", strings.Fields(c.pair)[0])
 		}
-		expectOutputContains(t, f.runRequest(r), 0)
+		expectOutputContains(t, f.runRequest(r), cli.Done)
 		if got := f.loginIdentity(strings.Fields(c.pair)[1]); got != c.account {
 			t.Errorf("%s: the key logs in as %q", c.pair, got)
 		}
@@ -207,7 +208,7 @@ func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 	f.syncTeam("", "carol lost")
 	f.syncTeam("--yes", "carlo new")
 	got := f.syncTeam("", "carol new")
-	expectOutputContains(t, got, 1, "person forget "+string(keyFingerprint("new")), "never logged in")
+	expectOutputContains(t, got, cli.Failed, "person forget "+string(keyFingerprint("new")), "never logged in")
 	f.runArgs("person", "forget", "--yes", string(keyFingerprint("new")))
 	f.syncTeam("--yes", "carol new")
 	if strings.Contains(got.err, "nick release") || f.loginIdentity("new") != keyFingerprint("lost").Own() {
@@ -218,17 +219,17 @@ func TestTeamSyncExplainsHowToRecoverFromMistypedNick(t *testing.T) {
 func TestTeamSyncRejectsSecondaryNickOfAnotherUser(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ben desk")
-	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), 0)
+	expectOutputContains(t, f.runArgs("nick", "reserve", "cat", generateKey("desk").fingerprint), cli.Done)
 	f.expectNoChange(teamRequest("--confirm cat", teamFile("ben desk", "cat new")), 1, "cat is another nickname of ben", "nick release cat")
-	expectOutputContains(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
+	expectOutputContains(t, f.syncTeam("--yes", "cat new", "cat desk"), cli.Done, "was ben")
 }
 
 func TestRemovedKeyInFileDoesNotBlockTeamSync(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
-	expectOutputContains(t, f.runArgs("key", "remove", "ann", generateKey("lost").fingerprint), 0)
+	expectOutputContains(t, f.runArgs("key", "remove", "ann", generateKey("lost").fingerprint), cli.Done)
 	advice := "key add ann " + generateKey("lost").fingerprint
-	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 1, "line 2 was removed from ann, and stays out", advice)
+	expectOutputContains(t, f.syncTeam("--yes", "ann laptop", "ann lost"), cli.Failed, "line 2 was removed from ann, and stays out", advice)
 	if f.loginIdentity("lost") != "" || f.loginIdentity("desk") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
@@ -242,7 +243,7 @@ func TestTeamSyncRevokesPlainKeyBesideAuthority(t *testing.T) {
 	f := newAuditedCluster(t)
 	authority := `ann cert-authority,principals="ann" ` + generateKey("ca").line + "\n"
 	f.runRequest(teamRequest("", authority+teamFile("ann lost")))
-	expectOutputContains(t, f.runRequest(teamRequest("", authority)), 0, "Certificates for the removed key "+string(keyFingerprint("lost")))
+	expectOutputContains(t, f.runRequest(teamRequest("", authority)), cli.Done, "Certificates for the removed key "+string(keyFingerprint("lost")))
 	if row, _ := f.State.Keys().Key(keyFingerprint("lost")); !row.IsRevoked() {
 		t.Errorf("the key is %+v", row)
 	}
@@ -252,8 +253,8 @@ func TestTeamSyncWarnsOfCertificatesAlsoIfKeyWasLockedOutBefore(t *testing.T) {
 	f := newAuditedCluster(t)
 	file := teamFile("ben desk") + `ann cert-authority,principals="ann" ` + generateKey("ca").line
 	f.syncTeam("", "ben desk", "ann laptop")
-	expectOutputContains(t, f.runRequest(teamRequest("", file)), 1, "--confirm ann")
-	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", file)), 0, "Certificates for the removed key")
+	expectOutputContains(t, f.runRequest(teamRequest("", file)), cli.Failed, "--confirm ann")
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm ann", file)), cli.Done, "Certificates for the removed key")
 }
 
 func TestMemberWithoutUsableLineKeepsNoRestoredKey(t *testing.T) {
@@ -261,8 +262,8 @@ func TestMemberWithoutUsableLineKeepsNoRestoredKey(t *testing.T) {
 	f.syncTeam("", "ann laptop", "ben lost")
 	f.State.SuspendLogins()
 	f.Index++
-	expectOutputContains(t, f.run(0, "team list --file"), 0, "keys of the restored data")
-	expectOutputContains(t, f.runRequest(teamRequest("", teamFile("ann laptop")+"ben")), 1, "restored data are not kept", "logins resumed")
+	expectOutputContains(t, f.run(noTerminal, "team list --file"), cli.Done, "keys of the restored data")
+	expectOutputContains(t, f.runRequest(teamRequest("", teamFile("ann laptop")+"ben")), cli.Failed, "restored data are not kept", "logins resumed")
 	if f.loginIdentity("lost") != "" {
 		t.Error("the restored key logs in")
 	}
@@ -274,7 +275,7 @@ func TestRefusedRemovalKeepsRestoredServerClosed(t *testing.T) {
 	f.State.SuspendLogins()
 	f.Index++
 	f.refusedKind = fsm.KindRevokeKey
-	expectOutputContains(t, f.syncTeam("", "ann laptop"), 1, "a change was refused", "Logins are suspended")
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), cli.Failed, "a change was refused", "Logins are suspended")
 	if !f.State.LoginsSuspended() {
 		t.Error("the lost key can log in")
 	}
@@ -295,7 +296,7 @@ func TestTeamSyncOpensRestoredServerOnlyAfterItsRemovals(t *testing.T) {
 			f.failsFrom = 0
 			f.State.SuspendLogins()
 			f.Index++
-			expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "logins resumed")
+			expectOutputContains(t, f.syncTeam("", "ann laptop"), cli.Done, "logins resumed")
 			if f.State.LoginsSuspended() {
 				t.Error("a sync without a difference leaves the server closed")
 			}
@@ -310,11 +311,11 @@ func TestTeamSyncIgnoresAnswerIfQuestionHasChanged(t *testing.T) {
 	f.syncTeam("--yes", "zed zed")
 	r := teamRequest("", teamFile("ann one", "ben two", "zed zed"))
 	r.Ask = func(context.Context, string) (string, error) {
-		f.run(0, "nick release ben")
-		f.run(0, "nick reserve bert "+string(keyFingerprint("two")))
+		f.run(noTerminal, "nick release ben")
+		f.run(noTerminal, "nick reserve bert "+string(keyFingerprint("two")))
 		return "y", nil
 	}
-	expectOutputContains(t, f.runRequest(r), 1, "ben was not changed")
+	expectOutputContains(t, f.runRequest(r), cli.Failed, "ben was not changed")
 	if f.loginIdentity("one") == "" || f.loginIdentity("two") != "" {
 		t.Errorf("the list is %v", f.State.ListedKeys())
 	}
@@ -332,16 +333,16 @@ func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
 	for _, width := range []int{80, 40} {
 		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop", "zed zed"))
 		r.Width = width
-		expectExactOutput(t, f.runRequest(r), 1, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
+		expectExactOutput(t, f.runRequest(r), cli.Failed, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
 			"moniker: cy was not changed, because cy is locked out, and would get the account back, with its rooms and direct messages.\n"+
 			"  If a key was lost, replace or delete its line first. If the user was erased, delete their lines.\n"+
 			"  To agree, repeat the command with: --confirm cy\n")
 	}
 	f := newTeamAfterDepartures(t)
 	got := f.syncTeam("--json", "cy laptop", "dee phone", "zed zed")
-	expectOutputContains(t, got, 1, `"in_doubt":[{"nick":"cy","reason":"cy is locked out`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
+	expectOutputContains(t, got, cli.Failed, `"in_doubt":[{"nick":"cy","reason":"cy is locked out`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
 	_, advised, _ := strings.Cut(got.err, "the command with: ")
-	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone", "zed zed"), 0, "The team has 3 users")
+	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone", "zed zed"), cli.Done, "The team has 3 users")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - --confirm cy,dee < 4 changes") {
 		t.Errorf("the audit has %s", got)
 	}
@@ -357,7 +358,7 @@ func TestTeamSyncRemovesLeaverUnlessDeclined(t *testing.T) {
 			<-ctx.Done()
 			return "", ctx.Err()
 		}
-		expectOutputContains(t, f.runRequest(r), 1, "--confirm cy")
+		expectOutputContains(t, f.runRequest(r), cli.Failed, "--confirm cy")
 		if listed := f.State.ListedKeys(); len(listed) != 1 || f.loginIdentity("zed") == "" {
 			t.Errorf("the list is %v", listed)
 		}
@@ -370,19 +371,19 @@ func TestTeamSyncRemovesKeysAfterRefusedProposal(t *testing.T) {
 		f.syncTeam("", "ann lost", "eve desk")
 		f.mustApply(inc3, fsm.AddOperator{Identity: keyFingerprint("lost").Own()})
 		f.refusedKind = kind
-		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), 1, "a change was refused")
+		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), cli.Failed, "a change was refused")
 		if f.loginIdentity("lost")+f.loginIdentity("desk") != "" {
 			t.Errorf("%v: the list is %v", kind, f.State.ListedKeys())
 		}
 		f.refusedKind = 0
-		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), 0)
+		expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone", "new first"), cli.Done)
 	}
 }
 
 func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runArgs("operator", "add", generateKey("phone").line, generateKey("desk").line)
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0,
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), cli.Done,
 		"ann is an operator, so the key on line 1 gets these rights", "operator removed  alice")
 	if f.State.IsOperator(alice) || len(f.State.Lease().SessionsOf(alice)) > 0 {
 		t.Error("alice is still an operator, or still connected")
@@ -393,11 +394,11 @@ func TestTeamSyncUpdatesOperatorKeysAndRights(t *testing.T) {
 		r.Who, r.Key = ann, keyFingerprint("laptop")
 		f.expectNoChange(r, 0, warning)
 	}
-	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), cli.Done, "was an operator")
 	if f.loginIdentity("phone") != "" || f.loginIdentity("desk") != "" || !f.State.IsOperator(ann) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
-	if list := f.run(0, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) ||
+	if list := f.run(noTerminal, "operator list").out; !strings.Contains(list, string(keyFingerprint("laptop"))) ||
 		strings.Contains(list, string(keyFingerprint("phone"))) {
 		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
@@ -407,8 +408,8 @@ func TestOperatorsKeyUnderAnotherMemberLosesItsRights(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
 	f.runArgs("operator", "add", generateKey("root").line)
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), 1, "the key of an operator", "operator add ann")
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), 0)
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), cli.Failed, "the key of an operator", "operator add ann")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ann root"), cli.Done)
 	if ann := f.loginIdentity("laptop"); f.loginIdentity("root") != ann || f.State.IsOperator(ann) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
@@ -424,12 +425,12 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 		if got.exit == 0 {
 			return
 		}
-		expectOutputContains(t, got, 1, "Repeat the command")
+		expectOutputContains(t, got, cli.Failed, "Repeat the command")
 		if f.loginIdentity("lost") == "" && f.loginIdentity("phone") == "" {
 			t.Errorf("after %d steps ann has no key", steps)
 		}
 		f.failsFrom = 0
-		expectOutputContains(t, f.syncTeam("--confirm ann", after...), 0)
+		expectOutputContains(t, f.syncTeam("--confirm ann", after...), cli.Done)
 		if f.loginIdentity("phone") != keyFingerprint("lost").Own() || f.loginIdentity("two") != keyFingerprint("one").Own() || len(f.State.ListedKeys()) != 3 {
 			t.Fatalf("after %d steps and a repeat the list is %v", steps, f.State.ListedKeys())
 		}
@@ -440,14 +441,14 @@ func TestHalfJoinedNewcomerInDoubtKeepsKeyOnlyWhileFileListsIt(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann laptop")
 	f.unsentKind = fsm.KindJoinTeam
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone"), 1, "Repeat the command")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone"), cli.Failed, "Repeat the command")
 	f.unsentKind = 0
-	f.run(0, "ban add "+string(keyFingerprint("tablet")))
-	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone", "ben tablet"), 1, "ben was not changed")
+	f.run(noTerminal, "ban add "+string(keyFingerprint("tablet")))
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "ben phone", "ben tablet"), cli.Failed, "ben was not changed")
 	if _, joined := f.State.TeamNick(keyFingerprint("phone").Own()); joined || f.loginIdentity("phone") == "" {
 		t.Errorf("ben has joined (%t), and the list is %v", joined, f.State.ListedKeys())
 	}
-	expectOutputContains(t, f.syncTeam("", "ann laptop"), 0)
+	expectOutputContains(t, f.syncTeam("", "ann laptop"), cli.Done)
 	if f.loginIdentity("phone") != "" {
 		t.Error("a key logs in that the file has dropped")
 	}
@@ -456,11 +457,11 @@ func TestHalfJoinedNewcomerInDoubtKeepsKeyOnlyWhileFileListsIt(t *testing.T) {
 func TestFailedReplacementOfOnlyKeyKeepsOperatorRights(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.syncTeam("", "ann lost")
-	f.run(0, "operator add ann")
+	f.run(noTerminal, "operator add ann")
 	f.unsentKind = fsm.KindAssignKey
-	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 1, "Repeat the command")
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), cli.Failed, "Repeat the command")
 	f.unsentKind = 0
-	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 0)
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), cli.Done)
 	if !f.State.IsOperator(f.loginIdentity("phone")) {
 		t.Error("ann has lost her rights")
 	}
@@ -482,7 +483,7 @@ func TestTeamSyncNamesErasureAsCauseOfLockedKey(t *testing.T) {
 	f, ben := newAuditedCluster(t), keyFingerprint("phone").Own()
 	team := []string{"ann laptop", "ben phone", "ben tablet"}
 	f.syncTeam("", team...)
-	expectOutputContains(t, f.runArgs("mute", "add", string(ben)), 0) // the keys of a muted user outlast the erasure
+	expectOutputContains(t, f.runArgs("mute", "add", string(ben)), cli.Done) // the keys of a muted user outlast the erasure
 	f.mustApply(inc3, fsm.ForgetUser{Who: ben})
 	f.expectNoChange(teamRequest("", teamFile(team...)), 1, "was erased")
 }
@@ -495,7 +496,7 @@ func TestAllowSyncNeedsConsentToOverrideTeam(t *testing.T) {
 	}
 	f.expectNoChange(request(), 1, "has a team", "--yes")
 	f.expectNoChange(request("--dry-run"), 0)
-	expectOutputContains(t, f.runRequest(request("--yes")), 0, "added")
+	expectOutputContains(t, f.runRequest(request("--yes")), cli.Done, "added")
 }
 
 func TestAllowSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
@@ -508,11 +509,11 @@ func TestAllowSyncFailsIfPlanChangesDuringPrompt(t *testing.T) {
 	request := func() sshfront.AdminRequest {
 		return sshfront.AdminRequest{Args: []string{"allow", "sync", "-"}, Stdin: strings.NewReader(string(keyFingerprint("phone"))), Ask: hireBen}
 	}
-	expectOutputContains(t, f.runRequest(request()), 1, "have changed while the question was open")
+	expectOutputContains(t, f.runRequest(request()), cli.Failed, "have changed while the question was open")
 	if !f.State.UnlistedKey(keyFingerprint("phone")) {
 		t.Error("the outdated plan was applied")
 	}
-	expectOutputContains(t, f.runRequest(request()), 0, "1 added, 2 removed")
+	expectOutputContains(t, f.runRequest(request()), cli.Done, "1 added, 2 removed")
 	if got := f.lastAuditedCommand(); !strings.Contains(got, "1 added, 2 removed") {
 		t.Errorf("the audit log lacks the confirmed difference: %s", got)
 	}
@@ -547,7 +548,7 @@ func TestSkippedLineFailsAllowSyncOnlyIfItsKeyIsRemoved(t *testing.T) {
 	}
 	f.runArgs("allow", "add", ann, bob)
 	f.expectNoChange(request("--dry-run"), 1, "1 removed", "skipped line leaves the allowlist")
-	expectOutputContains(t, f.runRequest(request("")), 1, "1 removed")
+	expectOutputContains(t, f.runRequest(request("")), cli.Failed, "1 removed")
 	f.expectNoChange(request(""), 0, "is skipped")
 }
 
@@ -562,13 +563,13 @@ func TestOperatorsAreNamedByTeamNickname(t *testing.T) {
 	f, ann := newAuditedCluster(t), keyFingerprint("lost").Own()
 	f.syncTeam("", "ann lost")
 	f.syncTeam("--confirm ann", "ann laptop", "x.pub desk")
-	expectExactOutput(t, f.run(0, "operator add Ann"), 0, "", "")
-	expectOutputContains(t, f.run(0, "operator list"), 0, "NAME\n", " ann\n")
-	expectOutputContains(t, f.run(0, "operator list --json"), 0, string(ann), `"nick":"ann"`)
-	expectOutputContains(t, f.run(0, "operator add mallory"), 2, "nor a nickname of the team")
-	expectOutputContains(t, f.run(0, "operator add x.pub"), 2, "looks like a file")
-	expectOutputContains(t, f.run(0, "allow add ann"), 2, "not a key")
-	expectExactOutput(t, f.run(0, "operator remove ann"), 0, "", "")
+	expectExactOutput(t, f.run(noTerminal, "operator add Ann"), cli.Done, "", "")
+	expectOutputContains(t, f.run(noTerminal, "operator list"), cli.Done, "NAME\n", " ann\n")
+	expectOutputContains(t, f.run(noTerminal, "operator list --json"), cli.Done, string(ann), `"nick":"ann"`)
+	expectOutputContains(t, f.run(noTerminal, "operator add mallory"), cli.Usage, "nor a nickname of the team")
+	expectOutputContains(t, f.run(noTerminal, "operator add x.pub"), cli.Usage, "looks like a file")
+	expectOutputContains(t, f.run(noTerminal, "allow add ann"), cli.Usage, "not a key")
+	expectExactOutput(t, f.run(noTerminal, "operator remove ann"), cli.Done, "", "")
 	if f.State.IsOperator(ann) || f.loginIdentity("lost") != "" {
 		t.Error("ann is still an operator, or her lost key logs in")
 	}
@@ -579,9 +580,9 @@ func TestUserWhoseLastKeyHasMovedCanBeShown(t *testing.T) {
 	f.syncTeam("", "ann lost", "ben desk")
 	f.syncTeam("--confirm ann", "ann phone", "ben desk")
 	f.syncTeam("", "ben desk")
-	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("phone").fingerprint), 0)
+	expectOutputContains(t, f.runArgs("key", "add", "ben", generateKey("phone").fingerprint), cli.Done)
 	for _, line := range []string{"key list ann", "nick show ann", "person export ann"} {
-		expectOutputContains(t, f.run(0, line), 0)
+		expectOutputContains(t, f.run(noTerminal, line), cli.Done)
 	}
 	var adoption hostKeyAdoption
 	ann, _ := f.State.Users().Get(keyFingerprint("lost").Own())
@@ -596,9 +597,9 @@ func TestNickOfWrongAccountCanBeReleasedOnceItIsLockedOut(t *testing.T) {
 	f.runRequest(teamRequest("", right))
 	f.runRequest(teamRequest("--confirm malory", "malory "+string(mallory)))
 	f.syncTeam("--yes", "mallory wrong")
-	expectOutputContains(t, f.runRequest(teamRequest("--yes", right)), 1, "moniker admin nick release mallory")
-	expectOutputContains(t, f.run(0, "nick release mallory"), 0)
-	expectOutputContains(t, f.runRequest(teamRequest("--confirm mallory", right)), 0)
+	expectOutputContains(t, f.runRequest(teamRequest("--yes", right)), cli.Failed, "moniker admin nick release mallory")
+	expectOutputContains(t, f.run(noTerminal, "nick release mallory"), cli.Done)
+	expectOutputContains(t, f.runRequest(teamRequest("--confirm mallory", right)), cli.Done)
 	if name, _ := f.State.TeamNick(mallory); name.Key != "mallory" || f.State.Unlisted(mallory) {
 		t.Errorf("the account has the nickname %q, and the list is %v", name.Key, f.State.ListedKeys())
 	}

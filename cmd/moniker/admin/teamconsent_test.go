@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/sshfront"
 )
 
@@ -19,7 +20,7 @@ func newTeamOfThree(t *testing.T) *fakeCluster {
 
 func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 	f := newTeamOfThree(t)
-	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), 1, "", ""+
+	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), cli.Failed, "", ""+
 		"moniker: nothing was changed, because this file would lock out 2 of 3 users: ben, cy.\n"+
 		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
 		"  If the ben who has the nickname now is another user, first sync without that name's lines, and run: moniker admin nick release ben\n"+
@@ -30,10 +31,10 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 	otherTeam := teamFile("w w", "x x", "y y", "z z")
 	f.expectNoChange(teamRequest("", otherTeam), 1, "lock out 3 of 3 users", "team list --file", "add --yes")
 	f.expectNoChange(teamRequest("--dry-run", otherTeam), 0, "left", "Without consent nothing would be changed")
-	expectOutputContains(t, f.syncTeam("--confirm ben", "ann ann", "ben new"), 0, "left")
-	expectOutputContains(t, f.syncTeam("", "ann ann"), 0, "left") // half of the team is no majority
-	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), 0, "key removed")
-	expectOutputContains(t, f.runRequest(teamRequest("--yes", otherTeam)), 0, "The team has 4 users")
+	expectOutputContains(t, f.syncTeam("--confirm ben", "ann ann", "ben new"), cli.Done, "left")
+	expectOutputContains(t, f.syncTeam("", "ann ann"), cli.Done, "left") // half of the team is no majority
+	expectOutputContains(t, f.syncTeam("--confirm ann", "ann phone"), cli.Done, "key removed")
+	expectOutputContains(t, f.runRequest(teamRequest("--yes", otherTeam)), cli.Done, "The team has 4 users")
 }
 
 func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
@@ -45,7 +46,7 @@ func TestSyncThatTakesItsCallersRightsNeedsConsent(t *testing.T) {
 	}
 	f.expectNoChange(asAnn(""), 1, "would take your own operator rights, and lock out 1 of 3 users: ann.")
 	f.expectNoChange(asAnn("", "ann phone"), 1, "your own operator rights", "--confirm ann")
-	expectOutputContains(t, f.runRequest(asAnn("--confirm ann", "ann phone")), 0, "Your own key")
+	expectOutputContains(t, f.runRequest(asAnn("--confirm ann", "ann phone")), cli.Done, "Your own key")
 	if !f.State.IsOperator(f.loginIdentity("phone")) {
 		t.Error("ann has lost her rights with her key")
 	}
@@ -70,17 +71,17 @@ func TestOnlyAnAnswerOfYesConsentsToTheLockoutThatWasShown(t *testing.T) {
 			}
 			f.syncTeam("", "ann ann", "ben ben", "cy cy", "dee dee")
 			return "y", nil
-		})), 1, "nothing was changed, because this file would lock out 3 of 4")
-		expectOutputContains(t, f.runRequest(request(answerWith("y"))), 0, "The team has 1 user")
+		})), cli.Failed, "nothing was changed, because this file would lock out 3 of 4")
+		expectOutputContains(t, f.runRequest(request(answerWith("y"))), cli.Done, "The team has 1 user")
 	})
 }
 
 func TestFirstSyncThatLocksOutMostListedUsersNeedsConsent(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.runArgs("allow", "add", generateKey("ann").line, generateKey("phone").line, generateKey("ben").line)
-	expectOutputContains(t, f.run(0, "team list --file"), 1, "has no team", "allow add KEY")
+	expectOutputContains(t, f.run(noTerminal, "team list --file"), cli.Failed, "has no team", "allow add KEY")
 	f.expectNoChange(teamRequest("", teamFile("vera vera")), 1, "lock out 3 of 3 users", "admin allow list")
-	expectOutputContains(t, f.syncTeam("", "ann ann", "ann phone"), 0, "key removed")
+	expectOutputContains(t, f.syncTeam("", "ann ann", "ann phone"), cli.Done, "key removed")
 }
 
 func TestAnswerOfYesGivesNoAccountToOnlyNewKeys(t *testing.T) {
@@ -99,7 +100,7 @@ func TestAnswerOfYesGivesNoAccountToOnlyNewKeys(t *testing.T) {
 			}
 			return "y", nil
 		}
-		expectOutputContains(t, f.runRequest(r), 1, "repeat the command with: --confirm "+name+"\n")
+		expectOutputContains(t, f.runRequest(r), cli.Failed, "repeat the command with: --confirm "+name+"\n")
 		if f.loginIdentity("new") != "" || f.loginIdentity("ben") != "" || f.loginIdentity("cy") == "" {
 			t.Errorf("after a yes for %s, the list is %v", name, f.State.ListedKeys())
 		}
@@ -121,5 +122,5 @@ func TestLockoutWithOnlyNewKeysIsRefusedWithoutQuestion(t *testing.T) {
 		return r
 	}
 	f.expectNoChange(request(""), 1, "lock out 2 of 3 users", "--confirm ann --confirm ben")
-	expectOutputContains(t, f.runRequest(request("--confirm ann --confirm ben")), 0, "The team has 3 users")
+	expectOutputContains(t, f.runRequest(request("--confirm ann --confirm ben")), cli.Done, "The team has 3 users")
 }

@@ -23,10 +23,10 @@ func TestPrintedTimesRoundTripThroughTimeFlags(t *testing.T) {
 
 func TestSinceFlagReadsAmbiguousUnitAsMinutesAndWarns(t *testing.T) {
 	f, _ := newClusterWithUsers(t)
-	if r := f.run(0, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
+	if r := f.run(noTerminal, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
 		t.Errorf("export: %+v", r)
 	}
-	if r := f.run(0, "audit --since forever"); r.exit != 0 {
+	if r := f.run(noTerminal, "audit --since forever"); r.exit != 0 {
 		t.Errorf("forever: %+v", r)
 	}
 	for width, note := range map[int]string{0: "", 80: "That time is 6 min ago. For months, write mo.\n"} {
@@ -41,13 +41,13 @@ func TestHintsForRetentionSuggestValidValues(t *testing.T) {
 	u[0].join("#ops")
 	for _, command := range []string{"setting set retention.age ", "room keep ops "} {
 		for _, wrong := range []string{"30", "long"} {
-			hint := f.run(0, command+wrong).err
+			hint := f.run(noTerminal, command+wrong).err
 			values := regexp.MustCompile(`\d+[a-z]+`).FindAllString(hint, -1)
 			if len(values) == 0 {
 				t.Errorf("%q suggests nothing", hint)
 			}
 			for _, value := range values {
-				if r := f.run(0, command+value+" --yes"); r.exit != 0 {
+				if r := f.run(noTerminal, command+value+" --yes"); r.exit != 0 {
 					t.Errorf("%q suggests %s: %s", hint, value, r.err)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront"
@@ -34,14 +35,14 @@ func newClusterMidUpgrade(t *testing.T, third cluster.NodeStatus) *fakeCluster {
 
 func TestUpgradeSelectsFeatureLevelSupportedByAllNodes(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: nextLevel, Release: "v1.5.0"})
-	expectExactOutput(t, f.run(80, "upgrade"), 0, withLevels("The cluster is at feature level NEXT now. It was at feature level NEWEST.\n"), "")
-	expectExactOutput(t, f.run(80, "upgrade --json"), 0, withLevels(`{"was_feature_level":NEWEST,"feature_level":NEXT}`)+"\n", "")
+	expectExactOutput(t, f.run(terminal, "upgrade"), cli.Done, withLevels("The cluster is at feature level NEXT now. It was at feature level NEWEST.\n"), "")
+	expectExactOutput(t, f.run(terminal, "upgrade --json"), cli.Done, withLevels(`{"was_feature_level":NEWEST,"feature_level":NEXT}`)+"\n", "")
 	if len(f.raiseLevelCalls) != 2 || f.raiseLevelCalls[0] != nextLevel {
 		t.Errorf("it was raised to %v", f.raiseLevelCalls)
 	}
 	f.status.Level, f.raiseLevelCalls = nextLevel, nil
-	expectExactOutput(t, f.run(80, "upgrade"), 0, withLevels("There is nothing to do: the cluster is at feature level NEXT, the newest that its nodes know.\n"), "")
-	expectExactOutput(t, f.run(80, "upgrade -o json"), 0, withLevels(`{"was_feature_level":NEXT,"feature_level":NEXT}`)+"\n", "")
+	expectExactOutput(t, f.run(terminal, "upgrade"), cli.Done, withLevels("There is nothing to do: the cluster is at feature level NEXT, the newest that its nodes know.\n"), "")
+	expectExactOutput(t, f.run(terminal, "upgrade -o json"), cli.Done, withLevels(`{"was_feature_level":NEXT,"feature_level":NEXT}`)+"\n", "")
 	if len(f.raiseLevelCalls) > 0 {
 		t.Errorf("it was raised to %v", f.raiseLevelCalls)
 	}
@@ -72,7 +73,7 @@ func TestUpgradeNamesDefaultsThatHaveChanged(t *testing.T) {
 			if want := withLevels(`{"was_feature_level":6,"feature_level":NEWEST}`) + "\n"; exit != 0 || out.String() != want || errs.String() != c.want {
 				t.Errorf("with %v the exit status is %d, and the output\n%s%s", c.set, exit, &out, &errs)
 			}
-			if again := f.run(0, "upgrade"); again.err != "" {
+			if again := f.run(noTerminal, "upgrade"); again.err != "" {
 				t.Errorf("a command that changes nothing prints %s", again.err)
 			}
 		})
@@ -92,7 +93,7 @@ func TestUpgradeErrorListsBlockingNodes(t *testing.T) {
 		{cluster.NodeStatus{Reachable: true, Leaving: true, Knows: fsm.Newest}, "n3 is leaving: wait until it has left."},
 	} {
 		f := newClusterMidUpgrade(t, c.node)
-		expectExactOutput(t, f.run(80, "upgrade"), 1, "", refused+c.do+"\n")
+		expectExactOutput(t, f.run(terminal, "upgrade"), cli.Failed, "", refused+c.do+"\n")
 		if len(f.raiseLevelCalls) > 0 {
 			t.Errorf("it was raised to %v", f.raiseLevelCalls)
 		}
@@ -102,14 +103,14 @@ func TestUpgradeErrorListsBlockingNodes(t *testing.T) {
 func TestUpgradeErrorsMapToExitStatuses(t *testing.T) {
 	f := newClusterMidUpgrade(t, cluster.NodeStatus{Reachable: true, Knows: nextLevel})
 	f.raiseErr = errors.Join(cluster.ErrUnknown, cluster.ErrNoLeader)
-	expectExactOutput(t, f.run(80, "upgrade"), 4, "",
+	expectExactOutput(t, f.run(terminal, "upgrade"), cli.Unknown, "",
 		withLevels("moniker: no answer within 5 s: the cluster may or may not be at feature level NEXT now.\n  To see the feature level: moniker admin status. You can repeat the command.\n"))
 	f.raiseErr = cluster.ErrNoLeader
-	if got := f.run(80, "upgrade"); got.exit != 3 {
+	if got := f.run(terminal, "upgrade"); got.exit != 3 {
 		t.Errorf("without a leader: %+v", got)
 	}
 	f.raiseErr = cluster.ErrHeldBack
-	if got := f.run(80, "upgrade"); got.exit != 1 {
+	if got := f.run(terminal, "upgrade"); got.exit != 1 {
 		t.Errorf("held back meanwhile: %+v", got)
 	}
 }

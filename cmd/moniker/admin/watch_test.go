@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
@@ -154,7 +155,7 @@ func TestWatchShowsNickOwnershipChanges(t *testing.T) {
 			t.Errorf("before anything happens there is %q", got)
 		}
 		publishSampleEvents(f)
-		expectExactOutput(t, w.stop(), 0, watchHeader+
+		expectExactOutput(t, w.stop(), cli.Done, watchHeader+
 			"10:31:40    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:41    attached  alice         1  SHA256:JKd708Me  n2    owner connected\n"+
 			"10:31:41    detached  alice         1  SHA256:JKd708Me  n1    connection ended\n"+
@@ -178,15 +179,15 @@ func TestWatchShowsRegistration(t *testing.T) {
 		one := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "carol")
 		session := id.Session{Incarnation: inc1, Number: 1}
 		f.mustApply(inc1, fsm.Attach{Session: session, Identity: alice, Nick: testNick("alice")})
-		f.run(80, "nick register alice")
-		f.run(80, "nick reserve carol SHA256:"+strings.Repeat("c", 42)+"A")
+		f.run(terminal, "nick register alice")
+		f.run(terminal, "nick reserve carol SHA256:"+strings.Repeat("c", 42)+"A")
 		f.mustApply(inc1, fsm.Release{Session: session})
-		f.run(80, "nick unregister alice")
+		f.run(terminal, "nick unregister alice")
 		f.mustApply(inc1, fsm.Attach{Session: id.Session{Incarnation: inc1, Number: 2}, Identity: alice, Nick: testNick("alice")})
-		f.run(80, "nick register alice")
-		f.run(80, "nick unregister alice")
+		f.run(terminal, "nick register alice")
+		f.run(terminal, "nick unregister alice")
 		synctest.Wait()
-		expectExactOutput(t, all.stop(), 0, watchHeader+
+		expectExactOutput(t, all.stop(), cli.Done, watchHeader+
 			"10:31:00    claimed   alice         1  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       1  SHA256:JKd708Me  -     -\n"+
 			"10:31:00    reserved  carol         2  SHA256:cccccccc  -     an operator\n"+
@@ -196,7 +197,7 @@ func TestWatchShowsRegistration(t *testing.T) {
 			"10:31:00    claimed   alice         3  SHA256:JKd708Me  n1    was free\n"+
 			"10:31:00    registered  alice       3  SHA256:JKd708Me  -     -\n"+
 			"10:31:00    unregistered  alice     3  SHA256:JKd708Me  -     -\n", "")
-		expectExactOutput(t, one.stop(), 0, watchHeader+
+		expectExactOutput(t, one.stop(), cli.Done, watchHeader+
 			"10:31:00    reserved  carol         2  SHA256:cccccccc  -     an operator\n", "")
 	})
 }
@@ -211,12 +212,12 @@ func TestWatchShowsBans(t *testing.T) {
 		createModeratedRoom(f)
 		f.advanceTime(2 * time.Second)
 		f.mustApply(0, fsm.Renew{Incarnation: inc3, Counter: 9})
-		f.run(80, "ban add 192.0.2.0/24 --for 1h --reason spam")
-		f.run(80, "ban add mallory --for 1s")
-		f.run(80, "mute add bob")
-		f.run(80, "mute remove bob")
-		f.run(80, "allow add "+string(alice)+" --note phone")
-		f.run(80, "allow remove "+string(alice))
+		f.run(terminal, "ban add 192.0.2.0/24 --for 1h --reason spam")
+		f.run(terminal, "ban add mallory --for 1s")
+		f.run(terminal, "mute add bob")
+		f.run(terminal, "mute remove bob")
+		f.run(terminal, "allow add "+string(alice)+" --note phone")
+		f.run(terminal, "allow remove "+string(alice))
 		f.advanceTime(time.Second)
 		f.mustApply(0, fsm.Tick{})
 		synctest.Wait()
@@ -248,7 +249,7 @@ func TestWatchShowsBans(t *testing.T) {
 		if rulings != want {
 			t.Errorf("got\n%s\nwant\n%s", rulings, want)
 		}
-		expectExactOutput(t, one.stop(), 0, watchHeader+malloryAtStart+mallorys+banned+unbanned, "")
+		expectExactOutput(t, one.stop(), cli.Done, watchHeader+malloryAtStart+mallorys+banned+unbanned, "")
 		first, _, _ := strings.Cut(objects.stop().out, "\n")
 		if want := `{"time":"2026-01-06T10:52:08Z","index":22,"event":"muted","nick":"mallory","old":null,"token":null,"owner":"` + string(mallory) +
 			`","node":null,"session":null,"setting":null,"value":null,"by":"` + string(alice) + `","why":null,` +
@@ -282,8 +283,8 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 		synctest.Wait()
 		const claimed = "10:52:08    claimed   bob           3  SHA256:cccccccc  n1    was free\n"
 		const deleted = "10:52:08    deleted   bob           -  SHA256:cccccccc  -     in #ops by alice\n"
-		expectExactOutput(t, all.stop(), 0, watchHeader+aliceAtStart+malloryAtStart+claimed+deleted, "")
-		expectExactOutput(t, one.stop(), 0, watchHeader+claimed+deleted, "")
+		expectExactOutput(t, all.stop(), cli.Done, watchHeader+aliceAtStart+malloryAtStart+claimed+deleted, "")
+		expectExactOutput(t, one.stop(), cli.Done, watchHeader+claimed+deleted, "")
 		lines := strings.Split(objects.stop().out, "\n")
 		if len(lines) != 3 || !strings.Contains(lines[1], `"event":"deleted","nick":"bob","old":null,"token":null,"owner":"`+string(carol)+`"`) ||
 			!strings.Contains(lines[1], `"by":"`+string(alice)+`","why":null,"room":"#ops"`) {
@@ -298,13 +299,13 @@ func TestWatchFiltersByNick(t *testing.T) {
 		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 40}, "ANNA bob")
 		narrow := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 12}, "bob")
 		publishSampleEvents(f)
-		expectExactOutput(t, w.stop(), 0, ""+
+		expectExactOutput(t, w.stop(), cli.Done, ""+
 			"TIME (UTC)  EVENT     NAME      TOKEN\n"+
 			"10:31:41    claimed   anna          2\n"+
 			"10:31:41    renamed   anna          2\n"+
 			"10:31:41    detached  anna          2\n"+
 			"10:31:41    grace     anna          2\n", "")
-		expectExactOutput(t, narrow.stop(), 0, "TIME (UTC)\n", "")
+		expectExactOutput(t, narrow.stop(), cli.Done, "TIME (UTC)\n", "")
 	})
 }
 
@@ -317,7 +318,7 @@ func TestWatchPrintsEventsAsJSON(t *testing.T) {
 		f.mustApply(inc1, fsm.Claim{Session: id.Session{Incarnation: inc1, Number: 1}, Nick: nickWithKey("Alice", "alice")})
 		f.mustApply(inc1, fsm.SetSetting{Name: setting.LeaseGrace, Value: int64(id.Minute), By: mallory})
 		synctest.Wait()
-		expectExactOutput(t, w.stop(), 0, ""+
+		expectExactOutput(t, w.stop(), cli.Done, ""+
 			`{"time":"2026-01-06T10:31:00Z","index":7,"event":"claimed","nick":"alice","old":null,"token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"was free","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
 			`{"time":"2026-01-06T10:31:00Z","index":8,"event":"renamed","nick":"Alice","old":"alice","token":"1","owner":"`+string(alice)+`","node":"n1","session":"n1-1f1","setting":null,"value":null,"by":null,"why":"/nick","room":null,"network":null,"for_ms":null,"reason":null}`+"\n"+
 			`{"time":"2026-01-06T10:31:00Z","index":9,"event":"set","nick":null,"old":null,"token":null,"owner":null,"node":null,"session":null,"setting":"lease.grace","value":"1m","by":"`+string(mallory)+`","why":null,"room":null,"network":null,"for_ms":null,"reason":null}`+"\n", "")
@@ -365,7 +366,7 @@ func TestSlowWatchReportsSkippedEvents(t *testing.T) {
 		f.events.dropOldest(-5) // simulate a snapshot, which empties the feed and advances its head
 		f.events.publish(nil)
 		synctest.Wait()
-		expectExactOutput(t, again.stop(), 0, watchHeader, "n1 received a snapshot: earlier events are missing here\n")
+		expectExactOutput(t, again.stop(), cli.Done, watchHeader, "n1 received a snapshot: earlier events are missing here\n")
 	})
 }
 
@@ -396,7 +397,7 @@ func TestWatchReportsQuorumLossAndRecovery(t *testing.T) {
 			<-time.After(quorumCheckInterval)
 			synctest.Wait()
 		}
-		expectExactOutput(t, w.stop(), 0, watchHeader, ""+
+		expectExactOutput(t, w.stop(), cli.Done, watchHeader, ""+
 			"n1 reaches no majority: events of other nodes are shown later\n"+
 			"n1 reaches a majority again\n")
 	})
@@ -410,7 +411,7 @@ func TestWatchEndsWhenNodeStops(t *testing.T) {
 		w := f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, "")
 		close(f.stopping)
 		exit := <-w.exit
-		expectExactOutput(t, callResult{exit, w.out.String(), w.errs.String()}, 1, watchHeader, "moniker: n1 is stopping.\n  Watch through another node.\n")
+		expectExactOutput(t, callResult{exit, w.out.String(), w.errs.String()}, cli.Failed, watchHeader, "moniker: n1 is stopping.\n  Watch through another node.\n")
 	})
 }
 
@@ -459,12 +460,12 @@ func TestNumberOfWatchesIsLimited(t *testing.T) {
 			all = append(all, f.startWatch(commands, sshfront.AdminRequest{}, ""))
 		}
 		w := f.startWatch(commands, sshfront.AdminRequest{}, "")
-		expectExactOutput(t, w.stop(), 1, "", "moniker: n1 has 16 running watches, and that is the limit.\n  End one of them, or watch through another node.\n")
-		expectExactOutput(t, all[0].stop(), 0, watchHeader, "")
+		expectExactOutput(t, w.stop(), cli.Failed, "", "moniker: n1 has 16 running watches, and that is the limit.\n  End one of them, or watch through another node.\n")
+		expectExactOutput(t, all[0].stop(), cli.Done, watchHeader, "")
 		w = f.startWatch(commands, sshfront.AdminRequest{}, "--stale")
-		expectExactOutput(t, w.stop(), 2, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
+		expectExactOutput(t, w.stop(), cli.Usage, "", "moniker: watch has no option --stale: it always shows what this node sees.\n  Leave --stale out.\n")
 		w = f.startWatch(commands, sshfront.AdminRequest{}, "a:b")
-		expectExactOutput(t, w.stop(), 1, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
+		expectExactOutput(t, w.stop(), cli.Failed, "", "moniker: \":\" cannot be in a nickname. Use 1 to 24 letters or digits, and - _ . between them.\n")
 		all[0] = f.startWatch(commands, sshfront.AdminRequest{}, "alice")
 		for _, w := range all {
 			if got := w.stop(); got.exit != 0 {

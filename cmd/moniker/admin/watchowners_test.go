@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront"
@@ -21,7 +22,7 @@ func TestWatchBeginsWithPresentOwners(t *testing.T) {
 			"bob":                     watchHeader,
 			"--json":                  "",
 		} {
-			expectExactOutput(t, f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, line).stop(), 0, want, "")
+			expectExactOutput(t, f.startWatch(f.commands(), sshfront.AdminRequest{Width: 80}, line).stop(), cli.Done, want, "")
 		}
 	})
 }
@@ -29,7 +30,7 @@ func TestWatchBeginsWithPresentOwners(t *testing.T) {
 func TestWatchShowsNoOwnersToOtherUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newPopulatedCluster(t)
-		expectExactOutput(t, f.startWatch(f.commands(), sshfront.AdminRequest{Who: mallory}, "").stop(), 1, "",
+		expectExactOutput(t, f.startWatch(f.commands(), sshfront.AdminRequest{Who: mallory}, "").stop(), cli.Failed, "",
 			"moniker: only operators may use admin.\n  An operator can add your key: moniker admin operator add "+string(mallory)+"\n")
 	})
 }
@@ -82,8 +83,8 @@ func TestWatchLeavesOutTooManyOwners(t *testing.T) {
 			t.Errorf("%d owners are shown, want %d", rows, maxOwnersShown)
 		}
 		f.logInNumbered(maxOwnersShown + 1)
-		expectExactOutput(t, watch(""), 0, watchHeader,
+		expectExactOutput(t, watch(""), cli.Done, watchHeader,
 			"1,001 nicknames are too many to begin with, so only changes are shown.\n  To list all nicknames: moniker admin nick list\n")
-		expectExactOutput(t, watch("user7"), 0, watchHeader+"at start    held      user7         7  SHA256:7         n1    in use\n", "")
+		expectExactOutput(t, watch("user7"), cli.Done, watchHeader+"at start    held      user7         7  SHA256:7         n1    in use\n", "")
 	})
 }
