@@ -32,6 +32,8 @@ type nickJSON struct {
 	Expires    *int64        `json:"expires_in_ms"`
 	Sessions   []sessionItem `json:"sessions"`
 	Team       bool          `json:"team,omitempty"` // the nickname belongs to the team and does not expire
+
+	whyItStays string // for tables; "" if the nickname is freed at Expires
 }
 
 type sessionItem struct {
@@ -89,26 +91,13 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 		{title: "NAME", cell: func(n nickJSON) string { return n.Nick }},
 		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
 		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
-		{title: "LEFT", cell: func(n nickJSON) string { return cmp.Or(n.whyItStays(), formatTimeLeft(*n.Expires)) }},
+		{title: "LEFT", cell: func(n nickJSON) string { return cmp.Or(n.whyItStays, formatTimeLeft(*n.Expires)) }},
 		{title: "KEY", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
 		{title: "SESSIONS", cell: func(n nickJSON) string { return nullString(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
 }
 
 func compareNicks(a, b nickJSON) int { return cmp.Compare(a.Nick, b.Nick) }
-
-// whyItStays returns why the nickname keeps its owner beyond Expires, or "" if lease.Table.Tick frees it then.
-func (n nickJSON) whyItStays() string {
-	switch {
-	case n.Team:
-		return "team"
-	case n.Registered && n.State != "reserved":
-		return "registered"
-	case n.State == "held":
-		return "in use"
-	}
-	return ""
-}
 
 // nodes returns the sorted names of the nodes that host the nickname's sessions.
 func (n nickJSON) nodes() []string {
@@ -125,7 +114,7 @@ func (n nickJSON) nodes() []string {
 func nickToJSON(s *fsm.State, n lease.Status) nickJSON {
 	j := nickJSON{
 		Nick: n.Display, Owner: n.Owner, State: record.StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team,
+		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team, whyItStays: record.WhyNickStays(n),
 	}
 	for _, sid := range n.Live {
 		row, _ := s.Lease().Session(sid)

@@ -57,7 +57,7 @@ func (w *watcher) beginTable(p presentOwners) {
 
 // ownerRow returns the row of a present owner. It has no time, so that it cannot be mistaken for an event.
 func ownerRow(n nickJSON) watchRow {
-	why := n.whyItStays()
+	why := n.whyItStays
 	if why == "" {
 		why = "free in " + formatMillis(*n.Expires)
 	}

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 )
@@ -109,7 +110,8 @@ func listActiveNicks(n PageNode) (names []pageNickRow, more bool) {
 }
 
 func nickRow(s *fsm.State, n lease.Status) pageNickRow {
-	row := pageNickRow{Name: n.Display, State: "held", Left: fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second).String()}
+	left := fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second)
+	row := pageNickRow{Name: n.Display, State: "held", Left: cmp.Or(record.WhyNickStays(n), left.String())}
 	if n.State == lease.Grace {
 		row.State = "in grace"
 	}
