@@ -2,16 +2,15 @@ package fsm
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "write the stories, and the lines of the golden files that belong to no frozen level")
+	"moniker/test/support/golden"
+)
 
 // frozenLevel is the highest feature level that must never change. A level is frozen by appending the hash of its
 // replayed logs to this list.
@@ -76,19 +75,11 @@ func checkGolden(t *testing.T, file string, lines []goldenLine) {
 	if last := lines[len(lines)-1]; last.level > Newest {
 		t.Fatalf("%s needs level %d: raise Newest in level.go", last.text, last.level)
 	}
-	if slices.Equal(stored, lines) {
-		return
-	}
-	if !*update {
-		t.Fatalf("%s is out of date for level %d: run .ci/run update", path, Newest)
-	}
 	var text strings.Builder
 	for _, line := range lines {
 		text.WriteString(line.String())
 	}
-	if err := os.WriteFile(path, []byte(text.String()), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	golden.Check(t, path, text.String())
 }
 
 func readGolden(t *testing.T, path string) (lines []goldenLine) {

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
+	"moniker/test/support/golden"
 )
 
 // TestStories runs the scripts in testdata/stories against the state machine. Unindented lines are commands, and the
@@ -36,34 +37,11 @@ func TestStories(t *testing.T) {
 			}
 			got := runStory(t, string(want), false)
 			if again := runStory(t, string(want), true); again != got {
-				t.Fatalf("with a restore after each entry it comes to something else:\n%s", firstDifference(again, got))
+				t.Fatalf("with a restore after each entry it comes to something else:\n%s", golden.Diff(got, again))
 			}
-			if *update {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			} else if got != string(want) {
-				t.Fatalf("it comes to something else:\n%s", firstDifference(got, string(want)))
-			}
+			golden.Check(t, file, got)
 		})
 	}
-}
-
-func firstDifference(got, want string) string {
-	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
-	for i := range max(len(g), len(w)) {
-		if lineAt(g, i) != lineAt(w, i) {
-			return fmt.Sprintf("line %d\n got %s\nwant %s", i+1, lineAt(g, i), lineAt(w, i))
-		}
-	}
-	return ""
-}
-
-func lineAt(lines []string, i int) string {
-	if i < len(lines) {
-		return lines[i]
-	}
-	return "(the end)"
 }
 
 // storyRunner interprets a script from testdata/stories.

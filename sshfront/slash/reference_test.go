@@ -15,13 +15,13 @@ func TestReferenceListsEveryCommandKeyAndPreference(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	c := w.newCall("alice")
-	english := doctable.Page{Path: "../../docs/commands.md", Update: *update}
+	english := doctable.Page{Path: "../../docs/commands.md"}
 	english.Want(t, "commands", "command | what it does", commandRows(c))
 	english.Want(t, "keys", "key | what it does", keyRows(c))
 	english.Want(t, "preferences", "preference | values | by default", preferenceRows(c))
 
 	c.Lang = lang.Chinese
-	chinese := doctable.Page{Path: "../../docs/commands.zh.md", Update: *update}
+	chinese := doctable.Page{Path: "../../docs/commands.zh.md"}
 	chinese.Want(t, "commands", "命令 | 作用", commandRows(c))
 	chinese.Want(t, "keys", "按键 | 作用", keyRows(c))
 	chinese.Want(t, "preferences", "偏好设置 | 取值 | 默认效果", preferenceRows(c))

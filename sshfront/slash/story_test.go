@@ -1,9 +1,6 @@
 package slash
 
 import (
-	"bytes"
-	"flag"
-	"os"
 	"testing"
 	"time"
 
@@ -11,9 +8,8 @@ import (
 	"moniker/fsm/history"
 	"moniker/sshfront/chat/chathistory"
 	"moniker/sshfront/text/render"
+	"moniker/test/support/golden"
 )
-
-var update = flag.Bool("update", false, "write the golden files")
 
 // transcript records the terminal output that users see as they run a sequence of commands.
 type transcript struct {
@@ -113,9 +109,7 @@ func (s *transcript) printMessage(p *testUser, m chathistory.Said) {
 	s.out = render.Message(s.out, s.style(), clock, ' ', name, -1, text, "", false)
 }
 
-// TestStory compares the terminal output of a scripted session with a golden file. Review the file's diff whenever a
-// text changes.
-func TestStory(t *testing.T) {
+func TestStoryMatchesGolden(t *testing.T) {
 	s := &transcript{testCluster: newTestCluster(t, 3)}
 	s.out = append(s.out, "What users see on a terminal of 80 columns. Lines in brackets are remarks of the test.\n"...)
 	s.logIn()
@@ -130,19 +124,7 @@ func TestStory(t *testing.T) {
 	s.recordQuorumLoss()
 	s.recordInvalidInput()
 	s.recordHelpAndQuit()
-	const golden = "testdata/story.golden"
-	if *update {
-		if err := os.WriteFile(golden, s.out, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(s.out, want) {
-		t.Errorf("the screens have changed; if that is right, run .ci/run update:\n%s", s.out)
-	}
+	golden.Check(t, "testdata/story.golden", string(s.out))
 }
 
 // logIn connects alice, bob and carol. alice gets fencing token 71.

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,10 +16,8 @@ import (
 	"moniker/test/support/doctable"
 )
 
-var update = flag.Bool("update", false, "write the generated tables of docs/reference.md")
-
 func referencePage() doctable.Page {
-	return doctable.Page{Path: "../../../docs/reference.md", Update: *update}
+	return doctable.Page{Path: "../../../docs/reference.md"}
 }
 
 func TestReferenceListsEveryCommand(t *testing.T) {

@@ -1,18 +1,16 @@
 package lang
 
 import (
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "write the catalog, with a blank for each new text")
+	"moniker/test/support/golden"
+)
 
 const catalogFile = "zh_CN.po"
 
@@ -42,12 +40,12 @@ func TestCatalogMatchesSourceStrings(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%s: %v", catalogFile, err)
 	}
-	unused := map[string]poEntry{}
+	stored := map[string]poEntry{}
 	for _, e := range entries {
-		if _, twice := unused[e.english]; twice {
+		if _, twice := stored[e.english]; twice {
 			t.Fatalf("%s has %q twice", catalogFile, e.english)
 		}
-		unused[e.english] = e
+		stored[e.english] = e
 	}
 	keys := []string{""} // the empty key is the PO header
 	for _, s := range loadSourcePackages(t) {
@@ -56,26 +54,11 @@ func TestCatalogMatchesSourceStrings(t *testing.T) {
 	slices.Sort(keys)
 	var want []poEntry
 	for _, key := range slices.Compact(keys) {
-		e, found := unused[key]
-		if !found && !*update {
-			t.Errorf("%s lacks %q: run .ci/run update, and fill in the blanks", catalogFile, key)
-		}
+		e := stored[key] // a new text gets an empty translation
 		e.english = key
 		want = append(want, e)
-		delete(unused, key)
 	}
-	if *update {
-		if err := os.WriteFile(catalogFile, []byte(formatPO(want)), 0o644); err != nil {
-			t.Error(err)
-		}
-		return
-	}
-	for key, e := range unused { // the developer can reuse the translation if the English text was only reworded
-		t.Errorf("the program no longer says %q: %q", key, e.translation)
-	}
-	if strings.ReplaceAll(chinesePO, "\r\n", "\n") != formatPO(want) {
-		t.Errorf("%s has other entries, or another order or wrapping, than an update writes: run .ci/run update", catalogFile)
-	}
+	golden.Check(t, catalogFile, formatPO(want))
 }
 
 const toolFormattedPO = `# A header.

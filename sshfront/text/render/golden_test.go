@@ -1,18 +1,15 @@
 package render
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"moniker/sshfront/text/markup"
+	"moniker/test/support/golden"
 )
-
-var update = flag.Bool("update", false, "write testdata again")
 
 // sampleConversation renders a conversation that contains every kind of output.
 func sampleConversation(st Style) []byte {
@@ -57,24 +54,11 @@ func TestConversationMatchesGoldenInAllThemesAndWidths(t *testing.T) {
 	}
 }
 
-// compareGolden compares rendered output with a golden file in testdata, in which ESC is written as ␛. The -update
-// flag regenerates the file.
+// compareGolden compares rendered output with a golden file in testdata, in which ESC is written as ␛.
 func compareGolden(t *testing.T, name string, drawn []byte) {
 	t.Helper()
 	got := strings.ReplaceAll(string(drawn), "\x1b", "␛")
-	path := filepath.Join("testdata", name+".txt")
-	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
-	}
+	golden.Check(t, filepath.Join("testdata", name+".txt"), got)
 }
 
 // The test renders text that is hard to wrap: long URLs, paths and commands, Chinese, and scripts with stacked

@@ -4,18 +4,19 @@ package doctable
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
+
+	"moniker/test/support/golden"
 )
 
 // Page is a Markdown file with generated tables.
 type Page struct {
-	Path   string
-	Update bool // rewrite a table that differs, instead of failing the test
+	Path string
 }
 
-// Want checks that the named table has exactly the given header and rows, whose cells are separated by " | ".
+// Want checks that the named table has exactly the given header and rows, whose cells are separated by " | ". With
+// -update it rewrites the table, as package golden describes.
 func (p Page) Want(t *testing.T, name, header string, rows []string) {
 	t.Helper()
 	page, err := os.ReadFile(p.Path)
@@ -25,25 +26,10 @@ func (p Page) Want(t *testing.T, name, header string, rows []string) {
 	const end = "<!-- end -->"
 	begin := "<!-- begin " + name + " -->\n"
 	before, rest, _ := strings.Cut(string(page), begin)
-	got, after, found := strings.Cut(rest, end)
+	_, after, found := strings.Cut(rest, end)
 	if !found {
 		t.Fatalf("%s has no table between %q and %q", p.Path, begin, end)
 	}
 	want := "| " + header + " |\n|" + strings.Repeat("---|", strings.Count(header, "|")+1) + "\n| " + strings.Join(rows, " |\n| ") + " |\n"
-	switch {
-	case got == want:
-	case p.Update:
-		if err := os.WriteFile(p.Path, []byte(before+begin+want+end+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	default:
-		t.Errorf("the table %q of %s is out of date: run .ci/run update\nonly on the page:\n%s\nonly in the program:\n%s",
-			name, p.Path, linesMissingFrom(want, got), linesMissingFrom(got, want))
-	}
-}
-
-// linesMissingFrom returns the lines that occur in its second argument but not in its first.
-func linesMissingFrom(text, other string) string {
-	have := slices.Collect(strings.Lines(text))
-	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(other)), func(l string) bool { return slices.Contains(have, l) }), "")
+	golden.Check(t, p.Path, before+begin+want+end+after)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gdamore/tcell/v3/vt"
 
 	"moniker/test/support/fronttest"
+	"moniker/test/support/golden"
 	"moniker/test/support/rig"
 )
 
@@ -102,7 +103,7 @@ func TestPrivatePlacesMatchGoldenScreens(t *testing.T) {
 	checkGolden(t, "private-40-light", coloured)
 	text := regexp.MustCompile(`\{[^|]*\||\}`).ReplaceAllString(coloured, "")
 	if plain := privateScreens(t, 40, "light", map[string]string{"NO_COLOR": "1"}); plain != text {
-		t.Errorf("without colour, the screens are\n%s\nwant\n%s", plain, text)
+		t.Errorf("without colour, the screens have other text:\n%s", golden.Diff(text, plain))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"moniker/test/support/fronttest"
 )
 
-func TestPrivateRoomShowsItsReadersAndHowTheyLeave(t *testing.T) {
+func TestReadersOfPrivateRoomMatchGoldenScreens(t *testing.T) {
 	for _, width := range []int{80, 40} {
 		synctest.Test(t, func(t *testing.T) {
 			const height = 80
