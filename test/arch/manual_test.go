@@ -17,11 +17,12 @@ func TestOnlyChangelogNamesReleasesAndFeatureLevels(t *testing.T) {
 	}
 }
 
-// A limit stands where the reader must plan for it. A section of limits would collect those that nobody needs.
-func TestNoPageHasSectionOfLimits(t *testing.T) {
+// The README sums up the limits. In the manual a limit stands where the reader must plan for it, because a section of
+// limits would collect those that nobody needs.
+func TestOnlyReadmeHasSectionOfLimits(t *testing.T) {
 	section := regexp.MustCompile(`(?m)^#+ (Limits|限制)$`)
 	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
-		if section.MatchString(text) {
+		if section.MatchString(text) && page != "README.md" {
 			t.Errorf("%s has a section of limits", page)
 		}
 	}
