@@ -16,6 +16,8 @@ import (
 // autoRegister registers a newly claimed nickname if RegistersNicks is true. It skips exec sessions, because they
 // claim whichever nickname is available. A user who already has a registered nickname gets another registration only
 // if they stay below limit.names, because a user at that limit could not rename.
+//
+// A failover claims the nickname again, so it also registers a nickname that its owner had unregistered.
 func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
 	if !t.RegistersNicks() || who.Guest() || p == lease.ForCommand {
 		return

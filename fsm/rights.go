@@ -224,7 +224,8 @@ func (s *State) isDirectMessageDenied(from, to id.Identity, a *Answer) bool {
 }
 
 // hasPrivateContactWith reports whether a user shares a private room with another user or has sent them a direct
-// message. A shared public room does not count, because any user can join it.
+// message. A shared public room does not count, because any user can join it. A room that was made private
+// later does count. An old direct message stops counting once the state has dropped its record to save memory.
 func (s *State) hasPrivateContactWith(who, other id.Identity) bool {
 	for _, name := range s.rooms.OfUser(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {

@@ -179,8 +179,8 @@ func (a Actor) SelectedMessage() (m history.Message, err error) {
 	return m, nil
 }
 
-// ResolveMessage returns the message that c selects. It refuses if the actor may instead mean a message from another
-// place that is on their screen.
+// ResolveMessage returns the message that c selects, and ignores those that arrived while the actor was typing. It
+// refuses if the actor may instead mean a message from another place that is on their screen.
 func (a Actor) ResolveMessage(c MessageSelector) (history.Message, error) {
 	m, err := a.nthLastMessage(c)
 	if c.DisplayOnly {

@@ -130,6 +130,7 @@ func isOnTeamServer(c Call) bool {
 	return fsm.Query(c.View, func(st *fsm.State) bool { return texts.IsOnTeamServer(st, c.Who) })
 }
 
+// runRelease implements /release. With registration.auto, it also frees a registered nickname.
 func runRelease(c Call) Outcome {
 	if c.Args == "" && !c.HasTeamNick() {
 		return Outcome{Quit: true, ReleaseNick: true}

@@ -8,9 +8,10 @@
 //
 // # Adding a command
 //
-// To add a command, add an entry to the table for the command's topic. /help, tab completion and the hints for
-// mistyped commands are generated from these tables. The name must not be in another entry's Also or Synonyms. In Usage,
-// write NAME for a nickname.
+// You need neither Chinese nor root. The example is /headcount, which counts the nodes.
+//
+// First, add an entry to the table for the command's topic. /help, tab completion and the hints for mistyped commands
+// are generated from these tables.
 //
 //	messageCommands     messages.go     posting, editing and reacting
 //	roomCommands        rooms.go        joining, leaving and describing rooms
@@ -19,14 +20,42 @@
 //	infoCommands        info.go         history, search, cluster status and help
 //	moderationCommands  moderation.go   commands for moderators
 //
-// See Command for the fields of an entry. This is a complete command:
+// See Command for the fields of an entry. The name must not be in another entry's Also or Synonyms. In Usage, write
+// NAME for a nickname. This is a complete command, for infoCommands:
 //
-//	{Name: "headcount", Help: "count the nodes", Reads: alwaysTrue, Run: countNodes},
+//	{Name: "headcount", Help: "count the nodes", Run: countNodes, NeedsPlace: alwaysTrue, yieldsToBots: true},
 //
 //	func countNodes(c Call) Outcome {
 //		n := fsm.Query(c.View, func(s *fsm.State) int { return len(s.Members().Members()) })
 //		return c.answerf("%d nodes.", n)
 //	}
+//
+// Second, test it in this package. A test that needs SSH belongs in sshfront/terminal/session/overssh instead.
+//
+//	func TestHeadcountCountsNodes(t *testing.T) {
+//		w := newTestCluster(t, 3)
+//		w.connect("alice", 1)
+//		w.wantAnswer("alice", "/headcount", "3 nodes.")
+//	}
+//
+// Third, add it to the two long tests that run every command on real nodes. The first line goes into chatSteps in
+// test/e2e/commands_test.go, before /quit, and the second into recordChatCalls in test/compat/calls_test.go:
+//
+//	{"/headcount", `3 nodes\.`},
+//	c.sendLines("bob", "/headcount")
+//
+// Then finish the change:
+//
+//  1. Run .ci/run update once, and review the diff. It adds the command to the manual's tables and the golden files,
+//     and its texts to the Chinese catalog. You may leave those texts untranslated, as package lang explains.
+//  2. Run go test -short ./sshfront/slash ./sshfront/text/lang. TestComplete lists the commands that begin with /n and
+//     /wh, so add such a name there.
+//  3. Add a line under "Features" in docs/CHANGELOG.md.
+//
+// # Commands that do more than answer
+//
+// A command that changes the state calls a method of the chat.Actor in its Call, and passes the results to c.toOutcome,
+// as /away does.
 //
 // A command that can set Outcome.Go must have Moves, or a moves function if only some arguments switch places. A
 // session relies on that to keep the lines after a failed switch from the wrong audience.
@@ -34,40 +63,14 @@
 // A command that takes text of the user's choice must have FreeText. Its line is then held after a failed switch, and
 // Line.Run refuses it if the room was opened meanwhile. Set Private or ofUser only if the text goes to no room.
 //
-// A command that changes the state calls a method of the chat.Actor in its Call, and passes the results to c.toOutcome,
-// as /away does.
-//
-// For every new command:
-//
-//  1. Run .ci/run update. It adds the new texts to text/lang/zh_CN.po.
-//  2. Translate them as package lang describes, and update again. Review the changes in the golden files and in the
-//     manual's tables of commands.
-//  3. Test the command with newTestCluster. A test that needs SSH belongs in sshfront/terminal/session/overssh, because
-//     here it would make go test compile the whole front end again. TestComplete may need to list the name.
-//  4. Add a step to chatSteps in test/e2e/commands_test.go, and a call to recordChatCalls in
-//     test/compat/calls_test.go. Only long runs check these two.
-//
-// A running bot may offer the new name, or a name one typo away, unless that name is in reservedNames. Set yieldsToBots,
-// so that the bot still gets its lines. A command that takes private text must not yield. Users then call the bot's
-// command as /NAME@BOT, so say that in the changelog.
-//
 // A command for `ssh HOST` belongs in sshfront/exec instead, and needs an entry in fronttest.Interfaces.
 //
-// # Special cases
+// # Names that bots use
 //
-// Without a selection, /edit, /delete and /react ignore messages that arrived while the user was typing. They change
-// nothing if the last matching message on the screen belongs to another room or DM.
+// A bot may already offer your command's name, or a name one typo away. The example therefore sets yieldsToBots, so that
+// such a bot still gets its lines. Such a line is a write to the current place, so the example also has NeedsPlace, and
+// no Reads.
 //
-// A direct message never goes to the previous owner of a free nickname, but @NICKNAME in /history and /search still
-// finds the DM with that owner. /history reads a bare year as a count.
-//
-// With registration.auto, /release also frees a registered nickname, and /unregister lasts only until the user next
-// claims the nickname, which includes a failover.
-//
-// If the last moderator leaves a room in which all members are muted, that moderator can return, even to a private
-// room, unless they are banned or were a guest. Until then only an operator can use /op. A member who stands in for
-// moderators without access becomes a permanent moderator by using /op.
-//
-// For "/set private known", a room that was created open and made private later also counts as shared. An old DM can
-// stop counting when the server is short of memory.
+// A command that takes private text must not yield. Say in the changelog that users now call a bot's command of that
+// name as /NAME@BOT.
 package slash

@@ -96,8 +96,8 @@ func mergeTimeWords(c Call) (joined []string) {
 }
 
 // parseHistoryArgs returns the cursor for the page that the arguments of /history request. The user's own rooms may
-// be given without #, even if the name looks like a date. If ok is false and refusal is empty, the caller should show
-// the usage.
+// be given without #, even if the name looks like a date. A bare year is a count. If ok is false and refusal is empty,
+// the caller should show the usage.
 func parseHistoryArgs(c Call) (b Bookmark, refusal string, ok bool) {
 	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.PartnerNick == "" && !c.Kind.IsTerminal()}
 	var named, more bool
