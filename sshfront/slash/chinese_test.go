@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm/profile"
 	"moniker/sshfront/text/lang"
+	"moniker/test/support/chinese"
 )
 
 var (
@@ -46,6 +47,7 @@ func newChineseRoom(t *testing.T) *testCluster {
 }
 
 func TestCommandsAnswerInChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	t.Parallel()
 	w := newChineseRoom(t)
 	var lines []string

@@ -5,9 +5,17 @@ import (
 	"testing"
 
 	"moniker/sshfront/text/lang"
+	"moniker/test/support/chinese"
 )
 
-func TestHelpExplainsCallsAndPushInBothLanguages(t *testing.T) {
+func TestHelpExplainsCallsAndPush(t *testing.T) { checkHelpOnCallsAndPush(t, lang.English) }
+
+func TestHelpExplainsCallsAndPushInChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
+	checkHelpOnCallsAndPush(t, lang.Chinese)
+}
+
+func checkHelpOnCallsAndPush(t *testing.T, l lang.Lang) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for want, subjects := range map[string][]string{
@@ -17,12 +25,10 @@ func TestHelpExplainsCallsAndPushInBothLanguages(t *testing.T) {
 	} {
 		for _, subject := range subjects {
 			c := w.newCall("alice")
-			c.Width = 0
-			for _, c.Lang = range []lang.Lang{lang.English, lang.Chinese} {
-				out := Parse("/help " + subject).Run(c)
-				if out.Refused || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "呼叫") != (c.Lang == lang.Chinese) {
-					t.Errorf("/help %s in %s: %q", subject, c.Lang, out.Answer)
-				}
+			c.Lang, c.Width = l, 0
+			out := Parse("/help " + subject).Run(c)
+			if out.Refused || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "呼叫") != (c.Lang == lang.Chinese) {
+				t.Errorf("/help %s in %s: %q", subject, c.Lang, out.Answer)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/search"
 	"moniker/sshfront/text/lang"
+	"moniker/test/support/chinese"
 )
 
 func formatShownMessages(out Outcome) string {
@@ -188,6 +189,12 @@ func TestSearchSupportsFiltersAndPhrases(t *testing.T) {
 	if got := textsShown(w.run("alice", "/history dev 1")); len(got) != 1 || got[0] != "my disk" {
 		t.Errorf("a room without #: %q", got)
 	}
+}
+
+func TestChineseSearchSummaryHasNoSpaceBetweenSentences(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
+	w := newDevRoom(t, "alice")
+	w.post("alice", "#dev", "my disk")
 	c := w.newCall("alice")
 	c.Lang = lang.Chinese
 	if !strings.Contains(Parse("/search disk").Run(c).Answer, "消息。已搜索") {

@@ -1,13 +1,18 @@
 package arch
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"moniker/sshfront/text/lang"
 )
+
+var allTranslated = flag.Bool("all-translated", false, "fail if a text or a page lacks its translation, as a release does")
 
 var (
 	trailingShellComment = regexp.MustCompile(`(?m)  +# .*$`)
@@ -53,18 +58,34 @@ func diffTranslation(page, translation string) (all []string) {
 	return all
 }
 
-func TestChineseManualMatchesEnglishManual(t *testing.T) {
-	m := loadDocIndex(t, os.DirFS("../.."), nil)
-	for _, topic := range []string{"chat", "calls", "connect", "commands"} {
+// translatedTopics lists the pages in docs that have a Chinese translation.
+var translatedTopics = []string{"chat", "calls", "connect", "commands"}
+
+func TestChinesePagesSayThatTheyAreMachineTranslated(t *testing.T) {
+	pages := loadDocIndex(t, os.DirFS("../.."), nil).pages
+	for _, topic := range translatedTopics {
+		if pages["docs/"+topic+".md"] == "" {
+			t.Errorf("docs/%s.md is not among the pages", topic)
+		}
+		if !strings.Contains(pages["docs/"+topic+".zh.md"], "本页是机器翻译") {
+			t.Errorf("docs/%s.zh.md does not say that it is a machine translation", topic)
+		}
+	}
+}
+
+// A change may land without Chinese, but a release may not. This is the only test that fails for a missing translation.
+func TestReleaseLacksNoTranslation(t *testing.T) {
+	if !*allTranslated {
+		t.Skip("only with -all-translated, which .ci/run all-translated sets")
+	}
+	for _, text := range lang.Untranslated() {
+		t.Errorf("zh_CN.po lacks the translation of %q", text)
+	}
+	pages := loadDocIndex(t, os.DirFS("../.."), nil).pages
+	for _, topic := range translatedTopics {
 		page, translation := "docs/"+topic+".md", "docs/"+topic+".zh.md"
-		if m.pages[page] == "" {
-			t.Errorf("%s is not among the pages", page)
-		}
-		if !strings.Contains(m.pages[translation], "本页是机器翻译") {
-			t.Errorf("%s does not say that it is a machine translation", translation)
-		}
-		for _, d := range diffTranslation(m.pages[page], m.pages[translation]) {
-			t.Errorf("%s: %s", translation, d)
+		for _, d := range diffTranslation(pages[page], pages[translation]) {
+			t.Errorf("%s does not follow %s: %s", translation, page, d)
 		}
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"moniker/test/support/chinese"
 )
 
 func TestRealClientsHonorChineseLocale(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	d := startDemo(t)
 	env := append(slices.Clone(d.env), "LANG=C.UTF-8", "LC_MESSAGES=zh_CN.UTF-8")
 	ssh := func(command ...string) []string {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/sshfront/text/lang"
 	"moniker/test/support/rig"
 )
 
@@ -62,7 +63,7 @@ func checkTapAppearsOnce(t *testing.T) {
 	for user, stream := range c.phones {
 		push, label := awaitCall(t, stream), "I am coming"
 		if user == "frank" {
-			label = "我马上来"
+			label = lang.Chinese.Lookup(label)
 		}
 		if !strings.Contains(push.Message, tapCallText) || push.button(t).Label != label {
 			t.Errorf("want the call's text and the button %q for %s, got %+v", label, user, push)

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/turn"
 	"moniker/sshfront/text/lang"
+	"moniker/test/support/chinese"
 )
 
 var (
@@ -32,6 +33,7 @@ func newChineseUser(t *testing.T) (User, func(string)) {
 }
 
 func TestAllRefusalsAreTranslatedToChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	u, check := newChineseUser(t)
 	for _, code := range fsm.Codes() {
 		for _, r := range []*fsm.Refusal{
@@ -50,6 +52,7 @@ func TestAllRefusalsAreTranslatedToChinese(t *testing.T) {
 }
 
 func TestAllNoticesAreTranslatedToChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	u, check := newChineseUser(t)
 	shown := map[turn.Kind]bool{}
 	for _, kind := range turn.Kinds() {

@@ -21,6 +21,22 @@ var chineseCatalog = sync.OnceValue(func() map[string]string {
 	return indexTranslations(entries)
 })
 
+// Untranslated returns the English texts whose entry in the Chinese catalog is empty or fuzzy.
+func Untranslated() []string {
+	entries, _ := parsePO(chinesePO)
+	return listUntranslated(entries)
+}
+
+func listUntranslated(entries []poEntry) (texts []string) {
+	translations := indexTranslations(entries)
+	for _, e := range entries {
+		if e.english != "" && translations[e.english] == "" {
+			texts = append(texts, e.english)
+		}
+	}
+	return texts
+}
+
 // poEntry is one entry of a gettext PO file. The file header is the entry with an empty English text.
 type poEntry struct {
 	comments    string // the lines before msgid, including the flags

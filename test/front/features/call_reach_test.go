@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/chat/calls/pushstate"
 	"moniker/sshfront/chat/host"
+	"moniker/test/support/chinese"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -178,6 +179,7 @@ func TestTerminalWarnsWhenPushesFailAfterCallOfOneUser(t *testing.T) {
 }
 
 func TestCallerReadsInChineseThatPushesFail(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	withNight(t, "zh", pushstate.Failing, func(n *night) {
 		alice := n.enter("terminal", "/set lang zh", "@all db2 is down", "/call dave wake up")
 		alice.AssertShown("手机可能不会响铃。 ?请给这些人打电话：dave、erin。", "手机可能不会响铃。 ?请给 dave 打电话。")

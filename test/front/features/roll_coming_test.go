@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/calls/pushstate"
+	"moniker/test/support/chinese"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
 )
@@ -114,15 +115,24 @@ func TestComingCountsWhereverRollReads(t *testing.T) {
 }
 
 func TestTerminalPrintsRollWhenLastUserTaps(t *testing.T) {
+	checkRollAfterLastTap(t, "en", `4 of 4 have answered.* Coming: dave\.`)
+}
+
+func TestTerminalPrintsRollInChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
+	checkRollAfterLastTap(t, "zh", `4 人中已有 4 人应答。 正在赶来：dave。`)
+}
+
+func checkRollAfterLastTap(t *testing.T, language, wantRoll string) {
 	withNight(t, "roll", pushstate.Working, func(n *night) {
-		n.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Lang, Value: "zh"})
+		n.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Lang, Value: language})
 		alice := n.enter("terminal", "@all db2 is down")
 		for _, name := range []string{"bob", "carol", "erin"} {
 			n.Post(name, "ops", "here")
 		}
 		n.tap("dave", "#ops")
 		n.Wait(time.Second)
-		alice.AssertShown(`dave is coming.*4 人中已有 4 人应答。 正在赶来：dave。`)
+		alice.AssertShown(`dave is coming.*` + wantRoll)
 		n.RunCommand("rollcall ops").AssertExited(0, `^4 of 4 .* Coming: dave\.$`)
 	})
 }

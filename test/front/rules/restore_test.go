@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/keycode"
 	"moniker/sshfront/terminal/resume"
+	"moniker/test/support/chinese"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 	"moniker/test/support/testkey"
@@ -115,22 +116,29 @@ func TestLibraryWithUnlistedKeyLearnsOfSuspension(t *testing.T) {
 }
 
 func TestChatWaitsThroughSuspension(t *testing.T) {
-	for locale, reason := range map[string]string{"": "Logins are suspended", "zh_CN.UTF-8": "这台服务器经过了数据恢复"} {
-		fronttest.WithTwoNodes(t, func(f fronttest.TwoNodeFixture) {
-			for _, c := range fronttest.TeamCommands("alice", "bob") {
-				f.MustApply(fakecluster.Incarnation1, c)
-			}
-			alice := fronttest.StartChatClientWithLocale(f.T, locale, "alice", f.H1)
-			alice.WaitForText("#lobby alice> ")
-			f.SuspendLogins()
-			alice.MakeNodeUnreachable("n1")
-			alice.MakeNodeReachable("n1")
-			alice.WaitForText(reason)
-			alice.WaitForText("sync FILE")
-			f.Set(setting.Allowlist, 1)
-			<-time.After(time.Minute)
-			f.Press(f.Bob, "/msg alice welcome back\r")
-			alice.WaitForText("welcome back")
-		})
-	}
+	checkChatWaitsThroughSuspension(t, "", "Logins are suspended")
+}
+
+func TestChatExplainsSuspensionInChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
+	checkChatWaitsThroughSuspension(t, "zh_CN.UTF-8", "这台服务器经过了数据恢复")
+}
+
+func checkChatWaitsThroughSuspension(t *testing.T, locale, reason string) {
+	fronttest.WithTwoNodes(t, func(f fronttest.TwoNodeFixture) {
+		for _, c := range fronttest.TeamCommands("alice", "bob") {
+			f.MustApply(fakecluster.Incarnation1, c)
+		}
+		alice := fronttest.StartChatClientWithLocale(f.T, locale, "alice", f.H1)
+		alice.WaitForText("#lobby alice> ")
+		f.SuspendLogins()
+		alice.MakeNodeUnreachable("n1")
+		alice.MakeNodeReachable("n1")
+		alice.WaitForText(reason)
+		alice.WaitForText("sync FILE")
+		f.Set(setting.Allowlist, 1)
+		<-time.After(time.Minute)
+		f.Press(f.Bob, "/msg alice welcome back\r")
+		alice.WaitForText("welcome back")
+	})
 }

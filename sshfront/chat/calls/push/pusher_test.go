@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat/host"
+	"moniker/sshfront/text/lang"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fakentfy"
 	"moniker/test/support/fronttest"
@@ -61,7 +62,7 @@ func TestPushHasPrivateDetailsOnlyOnRequest(t *testing.T) {
 		f.expectWithin(time.Minute, "carol has sent you a direct message.\nbob has mentioned you in a private room.\nbob has mentioned you in #ops.")
 		f.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Lang, Value: "zh"})
 		f.Post("bob", "ops", "alice: one")
-		f.expectWithin(2*time.Minute, "bob 在 #ops 提到了你。")
+		f.expectWithin(2*time.Minute, lang.Chinese.Text("%s has mentioned you in %s.", "bob", "#ops"))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/sshfront"
 	"moniker/sshfront/chat/calls/tap"
+	"moniker/test/support/chinese"
 	"moniker/test/support/testkey"
 )
 
@@ -32,6 +33,7 @@ func TestButtonAnswersCallOnce(t *testing.T) {
 }
 
 func TestButtonIsInLanguageOfUser(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	withFixture(t, func(f *fixture) {
 		f.ApplyAsUser("alice", fsm.SetOwn{Name: profile.Lang, Value: "zh"})
 		f.call("#ops", "outage")

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"moniker/sshfront/chat/host"
+	"moniker/test/support/chinese"
 	"moniker/test/support/fakecluster"
 	"moniker/test/support/fronttest"
 )
 
 func TestChineseLocaleSelectsChineseUntilOverridden(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	p := h.NewSession(h.Dial("小红", "xiaohong"))
@@ -31,6 +33,7 @@ func TestChineseLocaleSelectsChineseUntilOverridden(t *testing.T) {
 }
 
 func TestNicknameConflictIsExplainedInChinese(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("alice")
@@ -64,6 +67,7 @@ func checkNoEnglish(t *testing.T, screen string) {
 }
 
 func TestTypicalChineseSessionShowsNoEnglish(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	synctest.Test(t, func(t *testing.T) {
 		m, h := fronttest.NewFakeHealthNode(t)
 		login := func() *fronttest.User {
@@ -109,6 +113,7 @@ func TestTypicalChineseSessionShowsNoEnglish(t *testing.T) {
 }
 
 func TestMonikerChatUsesLocaleWhileDisconnected(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := fakecluster.New(t)
 		n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
@@ -125,6 +130,7 @@ func TestMonikerChatUsesLocaleWhileDisconnected(t *testing.T) {
 }
 
 func TestScriptsInChineseLocaleGetEnglishOutputAndChineseErrors(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	h.LogInToLobby("bob")
@@ -162,6 +168,7 @@ func TestScriptsInChineseLocaleGetEnglishOutputAndChineseErrors(t *testing.T) {
 }
 
 func TestScriptGetsEnglishErrorsInCLocale(t *testing.T) {
+	chinese.SkipIfIncomplete(t)
 	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	user := h.LogInToLobby("ci")
 	user.Type("/set lang zh\r")
