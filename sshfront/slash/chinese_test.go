@@ -66,7 +66,7 @@ func TestCommandsAnswerInChinese(t *testing.T) {
 	for _, line := range append(lines, "/help keys", "/jion", " /part") {
 		for _, name := range []string{"小红", "小明", "老王"} {
 			if got := runInChinese(w, name, line, 0); englishWords.MatchString(literalCommands.ReplaceAllString(got, "")) {
-				t.Errorf("%s types %s: %s", name, line, got)
+				t.Errorf("%s types %s, and reads English. If the text is new, run .ci/run update: %s", name, line, got)
 				break
 			}
 		}
