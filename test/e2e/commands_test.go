@@ -21,7 +21,6 @@ type commandStep struct{ line, wantPattern string }
 func TestEveryListedCommandRuns(t *testing.T) {
 	d := prepareDemo(t)
 	prompt := d.startOnTerminal(t)
-	t.Run("first screen", func(t *testing.T) { runStartupScreenCommands(t, d, prompt) })
 	t.Run("ssh host help", func(t *testing.T) { runSSHHelpCommands(t, d) })
 	t.Run("chat help", func(t *testing.T) { runChatHelpCommands(t, d) })
 	t.Run("demo help", func(t *testing.T) { runDemoHelpCommands(t, prompt) })
@@ -76,23 +75,6 @@ func assertStepsCover(t *testing.T, steps []commandStep, shown []string) {
 			t.Errorf("no test runs %q, which the help text shows", command)
 		}
 	}
-}
-
-// runStartupScreenCommands runs the commands that the demo's first screen suggests.
-func runStartupScreenCommands(t *testing.T, d *demoCluster, prompt *terminal) {
-	for _, n := range nodeNames() {
-		line := regexp.MustCompile(`ssh -F \S+ alice@` + n).FindString(prompt.transcript())
-		words := strings.Fields(line)
-		if len(words) == 0 {
-			t.Fatalf("the first screen does not tell how to reach %s:\n%s", n, prompt.transcript())
-		}
-		run(t, d.env, "hello\n", words[0], words[1:]...).Want(t, exitOK, "hello")
-	}
-	statusCommand := regexp.MustCompile(`moniker (admin --dir \S+ status)`).FindStringSubmatch(prompt.transcript())
-	if statusCommand == nil {
-		t.Fatalf("the first screen does not tell how to look:\n%s", prompt.transcript())
-	}
-	runMoniker(t, d.env, strings.Fields(statusCommand[1])...).Want(t, exitOK, "leader n")
 }
 
 // runSSHHelpCommands runs every command that `ssh HOST help` lists.

@@ -31,7 +31,7 @@ func TestDemoChaosSaysWhatBecameOfNicknames(t *testing.T) {
 		`The nickname carol was released, and is free\.`,
 		`The nickname bob changed hands\.`,
 		`The nicknames dave and erin are not in use now, and wait for their owners\.`,
-		`To see the owner log: moniker admin --dir \S+ nick history bob`)
+		`To see the owner log: \S+/moniker admin --dir \S+ nick history bob`)
 
 	prompt.assertChaosEnds(func() {},
 		`alice, bob, dave and erin kept their nicknames through \d+ faults?, and all 3 nodes agree on the owners\.`,
@@ -50,10 +50,10 @@ func (p *terminal) assertChaosEnds(during func(), patterns ...string) {
 	})
 	during()
 	p.typeKeys("\x03")
-	got := p.waitForMatch(begin, `(?s)chaos is over.*go run \./test/chaos`, waitTimeout)
+	got := p.waitForMatch(begin, `(?s)chaos is over.*n3( leader)?>`, waitTimeout)
 	want := `chaos is over, and all nodes are connected\. The longest time without a majority was \d+\.\d s\. ` +
-		strings.Join(patterns, " ") + ` For rivals who fight over nicknames, and a verdict: `
-	// Ignore spaces, because the terminal wraps long lines.
+		strings.Join(patterns, " ") + ` n1`
+	// The prompt follows the last pattern. Ignore spaces, because the terminal wraps long lines.
 	if !regexp.MustCompile(strings.ReplaceAll(want, " ", "")).MatchString(strings.Join(strings.Fields(got), "")) {
 		p.t.Errorf("chaos ends with\n%s\nwant\n%s", got, want)
 	}

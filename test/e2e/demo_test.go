@@ -24,18 +24,22 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 	d := sharedDemo(t)
 	output := strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n")
 	quoted := regexp.QuoteMeta(d.dir)
-	lines := []string{`Three nodes on this machine, data in ` + quoted + ` \(new\), ready in \d+\.\d s\.`}
+	lines := []string{`Three nodes on this machine, ready in \d+\.\d s\. Run each command below in another terminal\.`}
 	for i, n := range nodeNames() {
-		lines = append(lines, fmt.Sprintf(`  %s   ssh -p %d alice@127\.0\.0\.1   pid (\d+)(   leader)?`, n, d.port+i))
+		lines = append(lines, fmt.Sprintf(`  %s   127\.0\.0\.1:%d   pid (\d+)(   leader)?`, n, d.port+i))
 	}
+	moniker := regexp.QuoteMeta(program)
 	lines = append(lines,
-		`Talk   Run an ssh command above in another terminal\. Any nickname works\.`,
-		`       For a second user: ssh -F `+quoted+`/ssh_config bob@n2`,
-		`       Use moniker chat in place of ssh to keep chatting when your node dies\.`,
-		`Look   moniker admin --dir `+quoted+` status`,
-		fmt.Sprintf(`       You are an operator: ssh -p %d 127\.0\.0\.1 admin nick list`, d.port),
-		`Break  kill -9 (\d+) +to restart: moniker serve --dir `+quoted+`/n\d`,
+		`Talk   `+moniker+` chat -F `+quoted+`/ssh_config alice@n1`,
+		`       ssh -F `+quoted+`/ssh_config bob@n2`,
+		`Watch  `+moniker+` admin --dir `+quoted+` watch`,
+		fmt.Sprintf(`Break  Type half a line as alice, and then run: kill -9 %d`, d.pids()["n1"]),
+		`       She moves to another node, and keeps her nickname and her draft\.`,
+		`       To restart n1: `+moniker+` serve --dir `+quoted+`/n1`,
+		`Look   `+moniker+` admin --dir `+quoted+` nick list`,
+		`Keys   alice and bob use the demo's keys\. .*`,
 		`Stop   Press Ctrl-C\. Nicknames and messages are kept for the next run\.`,
+		`Data   `+quoted+` \(new\)`,
 		`Check  (SHA256:\S+)  host key of all three`)
 	m := regexp.MustCompile(`^` + strings.Join(lines, "\n") + "\n").FindStringSubmatch(output)
 	if m == nil {
@@ -178,9 +182,8 @@ func TestDemoKeepsDataAcrossRestart(t *testing.T) {
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
-	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"),
-		"\n"); !strings.Contains(first, "(2 nicknames, 1 message, since ") {
-		t.Errorf("the first line is %q", first)
+	if !d.main.Out.Has("(2 nicknames, 1 message, since ") {
+		t.Errorf("the first screen does not count the data:\n%s", &d.main.Out)
 	}
 	after := runAdminJSON[nickJSON](t, d, "nick", "show", "alice")
 	bobAfter := runAdminJSON[nickJSON](t, d, "nick", "show", "bob")
@@ -244,6 +247,9 @@ func TestStoppingDemoStopsAllNodes(t *testing.T) {
 		// Linking the program takes longer on a busy machine.
 		if err := c.AwaitOutput("Check  ", 4*waitTimeout); err != nil {
 			t.Fatal(err)
+		}
+		if want := "Look   go run moniker/cmd/moniker admin "; !c.Out.Has(want) {
+			t.Errorf("the first screen lacks %q:\n%s", want, &c.Out)
 		}
 		end(t, func() { c.Signal(syscall.SIGKILL) })
 	})

@@ -17,8 +17,6 @@ const (
 	probeTimeout     = 1500 * time.Millisecond
 )
 
-const longChaosHint = "For rivals who fight over nicknames, and a verdict: go run ./test/chaos\n"
-
 // chaosStep injects a fault into a node or undoes a fault.
 type chaosStep struct {
 	node int
@@ -134,7 +132,7 @@ func (c *controller) runChaos(ctx context.Context, duration time.Duration, seed 
 	c.finishOwnerSurvey(ctx, &owners)
 	c.setCancelChaos(nil)
 	if ctx.Err() == nil {
-		c.printf("%s%s%s", recovery, describeOwners(owners, faults, c.Dir), longChaosHint)
+		c.printf("%s%s%s", recovery, describeOwners(owners, faults), c.shell.longChaosHint())
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -45,7 +46,7 @@ func commands() []command {
 		{"status", "status", "the same as moniker admin status", parseNoArgs, func(c *controller, ctx context.Context, _ invocation) { c.printStatus(ctx) }},
 		{"chaos", "chaos 30s", "kill, pause and cut nodes at random, then undo it", parseChaosArgs,
 			func(c *controller, ctx context.Context, o invocation) { c.runChaos(ctx, o.duration, o.seed) }},
-		{"help", "help", "show this list", parseNoArgs, func(c *controller, _ context.Context, _ invocation) { c.printf("%s", helpText()) }},
+		{"help", "help", "show this list", parseNoArgs, func(c *controller, _ context.Context, _ invocation) { c.printf("%s", helpText(c.shell)) }},
 	}
 }
 
@@ -58,13 +59,17 @@ func CommandList(indent string) string {
 	return out.String()
 }
 
-func helpText() string {
-	return CommandList("") + "Ctrl-C stops the demo. Tab completes. For long tests: go run ./test/chaos\n"
+func helpText(s userShell) string {
+	return CommandList("") + "Ctrl-C stops the demo. Tab completes.\n" +
+		"To watch owners, in another terminal: moniker admin watch\n" + s.longChaosHint()
 }
 
 // parse parses a non-blank command line for a demo with the given number of nodes. errMsg is the error message for
 // the user, or "" if the line is valid.
 func parse(line string, nodes int) (o invocation, errMsg string) {
+	if command := shellCommandFor(line); command != "" {
+		return o, "run this in another terminal: " + command
+	}
 	words := strings.Fields(strings.ToLower(line))
 	if words[0] == "?" {
 		words[0] = "help"
@@ -79,6 +84,22 @@ func parse(line string, nodes int) (o invocation, errMsg string) {
 		return o, fmt.Sprintf("unknown command: %s. Did you mean %s?", words[0], near)
 	}
 	return o, fmt.Sprintf("unknown command: %s. To list all commands: help", words[0])
+}
+
+// shellCommandFor returns the shell command that a non-blank line stands for, or "". Users type admin commands at the
+// prompt, and paste the commands of the welcome screen there.
+func shellCommandFor(line string) string {
+	words := strings.Fields(line)
+	admin := slices.Index(words, "admin")
+	switch {
+	case strings.Contains(line, "/"+configFile):
+		return line
+	case admin >= 0:
+		return "moniker " + strings.Join(words[admin:], " ")
+	case words[0] == "watch" || words[0] == "nick":
+		return "moniker admin " + line
+	}
+	return ""
 }
 
 // suggestCommand returns the command that the user probably intended, or "". It prefers a prefix match and falls back

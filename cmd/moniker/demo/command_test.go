@@ -46,6 +46,11 @@ func TestParseExplainsInvalidCommands(t *testing.T) {
 		{"kil 1", 3, "unknown command: kil. Did you mean kill?"},
 		{"stat", 3, "unknown command: stat. Did you mean status?"},
 		{"xyzzy", 3, "unknown command: xyzzy. To list all commands: help"},
+		{"watch", 3, "run this in another terminal: moniker admin watch"},
+		{"nick list", 3, "run this in another terminal: moniker admin nick list"},
+		{"admin nick show Bob", 3, "run this in another terminal: moniker admin nick show Bob"},
+		{"go run ./cmd/moniker admin watch", 3, "run this in another terminal: moniker admin watch"},
+		{"ssh -F d/ssh_config bob@n2", 3, "run this in another terminal: ssh -F d/ssh_config bob@n2"},
 		{"kill", 3, "kill requires a node. Example: kill 1"},
 		{"kill 4", 3, "there is no node 4. The nodes are n1 to n3."},
 		{"kill n0", 1, "there is no node n0. The only node is n1."},
@@ -68,7 +73,8 @@ func TestParseExplainsInvalidCommands(t *testing.T) {
 }
 
 func TestHelpTextFits80ColumnsAndHasValidExamples(t *testing.T) {
-	for l := range strings.Lines(helpText()) {
+	shell := userShell{program: "go run ./cmd/moniker", inClone: true}
+	for l := range strings.Lines(shell.adapt(helpText(shell))) {
 		if len(l) > 80 {
 			t.Errorf("%d cells: %s", len(l)-1, l)
 		}

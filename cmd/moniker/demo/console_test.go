@@ -138,7 +138,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	port := ports.Free(t)
 	s := startInPTY(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
 	const all, leads = `n1( leader)?, n2( leader)?, n3( leader)?> `, ` n\d is (still the leader|the new leader after \d+\.\d\d s)\.`
-	s.expect(`Break  Type kill \d here, and then start \d\. Type help for other faults\.\r`)
+	s.expect(`Break  Type half a line as alice, and then type kill 1 here\.\r`)
 	s.expect(`Check  SHA256:`)
 	s.expect(all)
 
@@ -183,7 +183,7 @@ func TestPromptCommandsControlRealNodes(t *testing.T) {
 	s.sendKeys("\x03")
 	s.expect(`n3 reconnected\r`)
 	s.expect(`chaos is over, and all nodes are connected\.\r\nThe longest time without a majority was \d+\.\d s\.\r\n` +
-		`No nickname had an owner before or after the chaos\. .*\r\nAll 3 nodes agree on the owners\.\r\nFor rivals `)
+		`No nickname had an owner before or after the chaos\. .*\r\nAll 3 nodes agree on the owners\.\r\n`)
 	s.expect(all)
 
 	s.sendKeys("pause 3\r")
@@ -226,7 +226,7 @@ func TestRemovedNodeIsNotRestarted(t *testing.T) {
 
 	s = startInPTY(t, "moniker", "xterm", command...)
 	s.expect(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes on this machine`)
-	s.expect(`Type kill (2 here, and then start 2|3 here, and then start 3)\.`)
+	s.expect(`type kill 2 here\.`)
 	s.expect(`n2( leader)?, n3( leader)?> `)
 	s.sendKeys("kill 1\r")
 	s.expect(`n1 was removed from the cluster and is not started again\.\r`)

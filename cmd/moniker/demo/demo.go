@@ -8,6 +8,9 @@
 // When run in a terminal, the demo shows a prompt with commands to kill, pause and start nodes and to cut the links
 // between them. Link commands reach each node through a second pipe.
 //
+// Each command that the demo prints runs as printed in another terminal in the same working directory, also if the
+// program is not on the PATH.
+//
 // The demo uses only the nodes' processes, data directories and local sockets. It does not access Raft or the state
 // machine directly.
 package demo
@@ -79,7 +82,7 @@ func Run(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	d := &demo{Config: c, dataDir: f, plan: p, startedAt: time.Now(), tty: openTerminal(c.Stdin, c.Stdout)}
+	d := &demo{Config: c, dataDir: f, plan: p, shell: findUserShell(c), startedAt: time.Now(), tty: openTerminal(c.Stdin, c.Stdout)}
 	defer d.stopAll()
 	if err := d.startWithProgress(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -87,7 +90,7 @@ func Run(ctx context.Context, c Config) error {
 			d.printf(stoppedMessage)
 			return nil
 		}
-		return err
+		return d.shell.adaptError(err)
 	}
 	if d.tty != nil {
 		return d.runPrompt(ctx)
@@ -100,6 +103,7 @@ type demo struct {
 	Config
 	dataDir   *datadir.Directory
 	plan      plan
+	shell     userShell
 	nodes     []*process // indexed like plan.Nodes; an element is nil until its node is started
 	startedAt time.Time
 	tty       *terminal // nil if the demo runs without a prompt
@@ -109,7 +113,10 @@ func (d *demo) path(parts ...string) string {
 	return filepath.Join(append([]string{d.Dir}, parts...)...)
 }
 
-func (d *demo) printf(format string, args ...any) { fmt.Fprintf(d.Stdout, format, args...) }
+// printf prints text for the user, and adapts the commands in it to the user's shell.
+func (d *demo) printf(format string, args ...any) {
+	io.WriteString(d.Stdout, d.shell.adapt(fmt.Sprintf(format, args...)))
+}
 
 // startWithProgress starts all nodes and prints the welcome screen. If startup takes longer than progressDelay, it
 // prints a progress message first.

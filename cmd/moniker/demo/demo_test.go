@@ -154,7 +154,8 @@ func TestStartupFailuresAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = runWithFakeNodes(t.Context(), Config{Dir: dir, Nodes: 2, SSHPort: port})
-	checkCLIError(t, err, "n2 ended while it was starting: the store is gone.", "Look there.")
+	program := findUserShell(Config{Program: os.Args[0]}).program
+	checkCLIError(t, err, "n2 ended while it was starting: the store is gone.", "Look there: "+program+" recover --help")
 	if !isDirUnlocked(filepath.Join(dir, "n1")) {
 		t.Error("n1 goes on without a demo")
 	}

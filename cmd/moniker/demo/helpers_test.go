@@ -35,7 +35,7 @@ func runFakeNode(args []string) error {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(flags["--dir"], "die")); err == nil {
-		return cli.Failf("Look there.", "the store is gone.")
+		return cli.Failf("Look there: moniker recover --help", "the store is gone.")
 	}
 	if _, err := os.Stat(filepath.Join(flags["--dir"], "leave")); err == nil {
 		if err := os.WriteFile(filepath.Join(flags["--dir"], datadir.RemovedFile), nil, 0o600); err != nil {

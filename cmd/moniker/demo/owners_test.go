@@ -49,7 +49,7 @@ func TestChaosSaysWhatBecameOfNicknames(t *testing.T) {
 		andAgree   = " through 9 faults, and all 3 nodes agree on the owners.\n"
 		bobKept    = "bob kept the nickname" + andAgree
 		bobWaits   = "The nickname bob is not in use now, and waits for its owner.\n"
-		seeLog     = "To see the owner log: moniker admin --dir demo5 nick history bob\n"
+		seeLog     = "To see the owner log: moniker admin nick history bob\n"
 		bobChanged = "The nickname bob changed hands.\n" + seeLog
 		bobUnknown = "The owner log does not show what became of the nickname bob.\n" + seeLog + agree
 		notKnown   = "It is not known whether all nodes agree on the owners, because "
@@ -127,7 +127,7 @@ func TestChaosSaysWhatBecameOfNicknames(t *testing.T) {
 			before: parseOwners("n1", c.before), startIndex: 10, after: parseAnswers(c.answers...), changing: c.changing,
 			logs: map[string][]ownerEvent{"bob": parseOwnerLog(c.log)},
 		}
-		if got := describeOwners(s, cmp.Or(c.faults, 9), "demo5"); got != c.want {
+		if got := describeOwners(s, cmp.Or(c.faults, 9)); got != c.want {
 			t.Errorf("%s: got\n%swant\n%s", c.name, got, c.want)
 		}
 	}

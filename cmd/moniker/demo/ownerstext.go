@@ -44,8 +44,8 @@ var unusedTexts = [2]string{
 }
 
 // describeOwners returns the lines that say what became of the nicknames in a chaos run with the given number of
-// faults, and whether the nodes agree on the owners. dir is the demo's data directory.
-func describeOwners(s ownerSurvey, faults int, dir string) string {
+// faults, and whether the nodes agree on the owners.
+func describeOwners(s ownerSurvey, faults int) string {
 	first := firstAnswer(s.after)
 	if first < 0 {
 		return "It is not known what became of the nicknames, because no node answers.\n"
@@ -78,7 +78,7 @@ func describeOwners(s ownerSurvey, faults int, dir string) string {
 		lines = append(lines, formatNicks(unusedTexts, unused))
 	}
 	if suspects := slices.Concat(nicks[changedHands], nicks[unknown]); len(suspects) > 0 {
-		lines = append(lines, fmt.Sprintf("To see the owner log: moniker admin --dir %s nick history %s", cli.QuoteArg(dir), cli.QuoteArg(suspects[0])))
+		lines = append(lines, "To see the owner log: moniker admin nick history "+cli.QuoteArg(suspects[0]))
 	}
 	if !agree || len(nicks[kept]) == 0 {
 		lines = append(lines, agreement)

@@ -101,63 +101,50 @@ func (d *demo) hostKey(node int) (ssh.PublicKey, error) {
 	return signer.PublicKey(), nil
 }
 
-// String renders the welcome screen.
+// String renders the welcome screen. It lists the commands in the order in which a new user runs them. Each login
+// uses the demo's ssh_config, because a nickname that one key has claimed is refused to another key.
 func (s welcomeScreen) String() string {
 	var out strings.Builder
-	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	first := s.nodes[0]
+	section := func(label string, lines ...string) {
+		fmt.Fprintf(&out, "%-7s%s\n", label, strings.Join(lines, "\n       "))
+	}
+	fmt.Fprintf(&out, "%s on this machine, ready in %.1f s. Run each command below in another terminal.\n", s.nodeCountText(), s.took.Seconds())
 	for _, n := range s.nodes {
+		role := ""
 		if n.leader {
-			first = n
+			role = "   leader"
 		}
+		fmt.Fprintf(&out, "  %s   %s:%d   pid %d%s\n", n.name, host, n.port, n.pid, role)
 	}
-	dir := cli.QuoteArg(filepath.Clean(s.dir))
-	line("%s on this machine, data in %s %s, ready in %.1f s.", s.nodeCountText(), cli.Path(s.dir), s.dataSummary(), s.took.Seconds())
-	for _, n := range s.nodes {
-		sshCommand := fmt.Sprintf("ssh -p %d alice@127.0.0.1", n.port)
-		if !s.hasUserKeys {
-			sshCommand = s.sampleUserLogin("alice", n)
-		}
-		end := ""
-		if n.leader {
-			end = "   leader"
-		}
-		line("  %s   %s   pid %d%s", n.name, sshCommand, n.pid, end)
-	}
+	aliceNode, bobNode := s.nodes[0], s.nodes[1%len(s.nodes)]
+	config := cli.QuoteArg(filepath.Join(s.dir, configFile))
+	section("Talk", "moniker chat -F "+config+" alice@"+aliceNode.name, "ssh -F "+config+" bob@"+bobNode.name)
+	section("Watch", "moniker admin watch")
+	section("Break", s.faultHint(aliceNode)...)
+	section("Look", "moniker admin nick list")
 	if s.hasUserKeys {
-		line("Talk   Run an ssh command above in another terminal. Any nickname works.")
-	} else {
-		line("Talk   Run an ssh command above in another terminal.")
+		section("Keys", "alice and bob use the demo's keys. For a new nickname, use your own, which is an operator's.")
 	}
-	line("       For a second user: %s", s.sampleUserLogin("bob", s.nodes[1%len(s.nodes)]))
-	if len(s.nodes) > 1 {
-		line("       Use moniker chat in place of ssh to keep chatting when your node dies.")
-	}
-	if s.hasPrompt {
-		line("Look   Type status here, or run: moniker admin --dir %s status", dir)
-	} else {
-		line("Look   moniker admin --dir %s status", dir)
-	}
-	if s.hasUserKeys {
-		line("       You are an operator: ssh -p %d 127.0.0.1 admin nick list", s.nodes[0].port)
-	}
-	line("Break  %s", s.faultHint(first))
-	line("Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.")
-	line("Check  %s  %s", s.hostKey, s.hostKeyLabel())
+	section("Stop", "Press Ctrl-C. Nicknames and messages are kept for the next run.")
+	section("Data", cli.Path(s.dir)+" "+s.dataSummary())
+	section("Check", s.hostKey+"  "+s.hostKeyLabel())
 	return out.String()
 }
 
-// sampleUserLogin returns the command that logs in to a node with one of the demo's own keys.
-func (s welcomeScreen) sampleUserLogin(user string, n welcomeNode) string {
-	return fmt.Sprintf("ssh -F %s %s@%s", cli.QuoteArg(filepath.Join(s.dir, configFile)), user, n.name)
-}
-
-// faultHint explains how to kill and restart a node: at the prompt, or in a shell if there is no prompt.
-func (s welcomeScreen) faultHint(n welcomeNode) string {
+// faultHint returns the lines that explain how to kill and restart alice's node: at the prompt, or in a shell if there
+// is no prompt.
+func (s welcomeScreen) faultHint(n welcomeNode) []string {
+	number := strings.TrimPrefix(n.name, "n")
+	kill := fmt.Sprintf("Type half a line as alice, and then type kill %s here.", number)
+	restart := fmt.Sprintf("Type start %s to restart %s, or help for other faults.", number, n.name)
 	if !s.hasPrompt {
-		return fmt.Sprintf("kill -9 %-12d  to restart: moniker serve --dir %s", n.pid, cli.QuoteArg(filepath.Join(s.dir, n.name)))
+		kill = fmt.Sprintf("Type half a line as alice, and then run: kill -9 %d", n.pid)
+		restart = fmt.Sprintf("To restart %s: moniker serve --dir %s", n.name, cli.QuoteArg(filepath.Join(s.dir, n.name)))
 	}
-	return fmt.Sprintf("Type kill %[1]s here, and then start %[1]s. Type help for other faults.", strings.TrimPrefix(n.name, "n"))
+	if len(s.nodes) < 3 {
+		return []string{kill, "Fewer than three nodes cannot continue without " + n.name + ".", restart}
+	}
+	return []string{kill, "She moves to another node, and keeps her nickname and her draft.", restart}
 }
 
 func (s welcomeScreen) dataSummary() string {

@@ -3,6 +3,7 @@ package demo
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,35 +20,49 @@ func sampleWelcomeScreen() welcomeScreen {
 	}
 }
 
-func TestWelcomeScreenMatchesExpectedText(t *testing.T) {
+func TestWelcomeScreenUnderGoRunKillsAlicesNodeEvenIfAnotherLeads(t *testing.T) {
 	v := sampleWelcomeScreen()
-	const rest = `  n1   ssh -p 2201 alice@127.0.0.1   pid 48211   leader
-  n2   ssh -p 2202 alice@127.0.0.1   pid 48212
-  n3   ssh -p 2203 alice@127.0.0.1   pid 48213
-Talk   Run an ssh command above in another terminal. Any nickname works.
-       For a second user: ssh -F moniker-demo/ssh_config bob@n2
-       Use moniker chat in place of ssh to keep chatting when your node dies.
-Look   moniker admin --dir moniker-demo status
-       You are an operator: ssh -p 2201 127.0.0.1 admin nick list
-Break  kill -9 48211         to restart: moniker serve --dir moniker-demo/n1
+	v.isNew, v.hasPrompt = false, true
+	v.nodes[0].leader, v.nodes[1].leader = false, true
+	screen := userShell{program: "go run ./cmd/moniker"}.adapt(v.String())
+	checkTextEqual(t, screen, `Three nodes on this machine, ready in 1.4 s. Run each command below in another terminal.
+  n1   127.0.0.1:2201   pid 48211
+  n2   127.0.0.1:2202   pid 48212   leader
+  n3   127.0.0.1:2203   pid 48213
+Talk   go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1
+       ssh -F moniker-demo/ssh_config bob@n2
+Watch  go run ./cmd/moniker admin watch
+Break  Type half a line as alice, and then type kill 1 here.
+       She moves to another node, and keeps her nickname and her draft.
+       Type start 1 to restart n1, or help for other faults.
+Look   go run ./cmd/moniker admin nick list
+Keys   alice and bob use the demo's keys. For a new nickname, use your own, which is an operator's.
 Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
+Data   ./moniker-demo (4 nicknames, 212 messages, since Tue 10:31)
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of all three
-`
-	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (new), ready in 1.4 s.\n"+rest)
-	v.isNew = false
-	checkTextEqual(t, v.String(), "Three nodes on this machine, data in ./moniker-demo (4 nicknames, 212 messages, since Tue 10:31), ready in 1.4 s.\n"+rest)
+`)
+	for line := range strings.SplitSeq(screen, "\n") {
+		if len(line) > 100 {
+			t.Errorf("this line has %d columns, want at most 100: %s", len(line), line)
+		}
+	}
 }
 
-func TestWelcomeScreenOffersSampleUsersIfUserHasNoKey(t *testing.T) {
+func TestWelcomeScreenWithoutPromptHasShellCommandsForFaults(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasUserKeys, v.nodes, v.dir = false, v.nodes[:1], "my demo"
-	checkTextEqual(t, v.String(), `One node on this machine, data in ./my demo (new), ready in 1.4 s.
-  n1   ssh -F 'my demo/ssh_config' alice@n1   pid 48211   leader
-Talk   Run an ssh command above in another terminal.
-       For a second user: ssh -F 'my demo/ssh_config' bob@n1
-Look   moniker admin --dir 'my demo' status
-Break  kill -9 48211         to restart: moniker serve --dir 'my demo/n1'
+	shell := userShell{program: "./moniker", dirOption: adminDirOption(v.dir)}
+	checkTextEqual(t, shell.adapt(v.String()), `One node on this machine, ready in 1.4 s. Run each command below in another terminal.
+  n1   127.0.0.1:2201   pid 48211   leader
+Talk   ./moniker chat -F 'my demo/ssh_config' alice@n1
+       ssh -F 'my demo/ssh_config' bob@n1
+Watch  ./moniker admin --dir 'my demo' watch
+Break  Type half a line as alice, and then run: kill -9 48211
+       Fewer than three nodes cannot continue without n1.
+       To restart n1: ./moniker serve --dir 'my demo/n1'
+Look   ./moniker admin --dir 'my demo' nick list
 Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
+Data   ./my demo (new)
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  its host key
 `)
 }
@@ -90,20 +105,13 @@ func TestFindUserKeysSkipsDuplicateAndInvalidKeys(t *testing.T) {
 	}
 }
 
-func TestWelcomeScreenListsPromptCommands(t *testing.T) {
+func TestWelcomeScreenNamesNoRemovedNode(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasPrompt, v.nodes = true, v.nodes[1:] // n1 was removed
-	v.nodes[1].leader = true
-	checkTextEqual(t, v.String(), `Two nodes on this machine, data in ./moniker-demo (new), ready in 1.4 s.
-  n2   ssh -p 2202 alice@127.0.0.1   pid 48212
-  n3   ssh -p 2203 alice@127.0.0.1   pid 48213   leader
-Talk   Run an ssh command above in another terminal. Any nickname works.
-       For a second user: ssh -F moniker-demo/ssh_config bob@n3
-       Use moniker chat in place of ssh to keep chatting when your node dies.
-Look   Type status here, or run: moniker admin --dir moniker-demo status
-       You are an operator: ssh -p 2202 127.0.0.1 admin nick list
-Break  Type kill 3 here, and then start 3. Type help for other faults.
-Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
-Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of both
-`)
+	screen := v.String()
+	for _, want := range []string{"Two nodes", "alice@n2\n", "bob@n3\n", "kill 2 here", "start 2 to restart n2", "host key of both\n"} {
+		if !strings.Contains(screen, want) {
+			t.Errorf("the screen lacks %q:\n%s", want, screen)
+		}
+	}
 }
