@@ -13,6 +13,14 @@ import (
 	"moniker/test/chaos/verdict"
 )
 
+// errNoVerdict means that the invariants were not checked.
+var errNoVerdict = errors.New("there is no verdict")
+
+// noVerdict returns the error of a run that ends before the invariants are checked.
+func noVerdict(reason string, cause error) error {
+	return fmt.Errorf("%w, because %s. No invariant was checked.\nThe cause: %w", errNoVerdict, reason, cause)
+}
+
 // checkRun checks a run against all invariants. It returns a non-nil error if the run is inconclusive, for example
 // because it had too little traffic or an invariant could not be decided or checked.
 func checkRun(run *record.Run, artifacts string) (findings []report.Finding, inconclusive error) {
@@ -44,12 +52,12 @@ func exitStatus(run *record.Run, findings []report.Finding, inconclusive error) 
 func checkRecordedRun(path string) (int, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return exitInvalid, err
+		return exitInvalid, noVerdict("the record cannot be opened", err)
 	}
 	defer f.Close()
 	run, err := record.Parse(f)
 	if err != nil {
-		return exitInvalid, err
+		return exitInvalid, noVerdict("the record cannot be read", err)
 	}
 	dir := filepath.Dir(path)
 	findings, inconclusive := checkRun(run, dir)

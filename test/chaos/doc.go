@@ -13,8 +13,8 @@
 //
 // As root on Linux, each node runs in its own network namespace. It also has its own file system if a fault needs
 // one. Namespaces and file systems disappear with this process, so nothing has to be cleaned up and several runs can
-// execute concurrently. On other systems the nodes listen on loopback and are connected by proxies. The report lists
-// the faults that could not be injected there.
+// execute concurrently. On other systems the nodes listen on loopback and are connected by proxies. The run and its
+// report list the faults that could not be injected there.
 //
 // Most faults overlap and are repaired after a few seconds. The families "lasting" and "crowd" and the fault
 // late-snapshot are multi-step scenarios, which run with no other fault active. A lasting fault leaves a connected
@@ -76,6 +76,8 @@
 //     pass.
 //   - The term rose too much during one lasting fault or crowd. The fault is then repeated at once. The invariant is
 //     violated if this happens twice, and in at least half of the faults of that kind.
+//
+// A run that cannot build or start its nodes or clients says that there is no verdict, and gives the cause.
 //
 // The limits on time apply to every run, so a run needs a machine that is not busy with other work.
 //

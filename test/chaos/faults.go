@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,21 @@ func listFaults(w io.Writer) {
 	for _, s := range sabotage.All() {
 		fmt.Fprintf(w, "%-16s %s (-faults %s)\n", s.Name, s.Summary, s.Faults)
 	}
+}
+
+// describeUnavailable returns one line for each reason, with the faults that it prevents. An entry of unavailable has
+// the form "FAULT: REASON", as in the record of a run.
+func describeUnavailable(unavailable []string) []string {
+	faultsByReason := map[string][]string{}
+	for _, entry := range unavailable {
+		name, reason, _ := strings.Cut(entry, ": ")
+		faultsByReason[reason] = append(faultsByReason[reason], name)
+	}
+	var lines []string
+	for _, reason := range slices.Sorted(maps.Keys(faultsByReason)) {
+		lines = append(lines, fmt.Sprintf("these faults are left out, because %s: %s", reason, strings.Join(faultsByReason[reason], ", ")))
+	}
+	return lines
 }
 
 // selectFaults returns the faults that a -faults argument selects, such as "all",

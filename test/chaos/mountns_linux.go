@@ -52,6 +52,7 @@ func runInMountNamespace() (exit int, done bool) {
 		return exited.ExitCode(), true
 	}
 	if err != nil {
+		fmt.Fprintln(os.Stderr, "chaos:", noVerdict("the run was ended", err))
 		return exitInvalid, true
 	}
 	return exitOK, true

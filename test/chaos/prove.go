@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -35,6 +36,9 @@ func runPlantedBugs(ctx context.Context, o options) (int, error) {
 		case len(by) > 0:
 			line = strings.Replace(line, "NOT DETECTED", "detected", 1) + "\n               by " + strings.Join(by, ", ")
 		case err != nil:
+			if errors.Is(err, errNoVerdict) {
+				line = strings.Replace(line, "NOT DETECTED", "NO VERDICT  ", 1)
+			}
 			line += "\n               " + err.Error()
 			exit = exitViolated
 		default:

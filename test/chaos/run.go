@@ -73,10 +73,11 @@ func run(ctx context.Context, o options) (exit int, err error) {
 func (h *harness) execute(ctx context.Context) (exit int, err error) {
 	defer func() { err = errors.Join(err, h.close()) }()
 	if err := h.prepare(ctx); err != nil {
-		return exitInvalid, err
+		return exitInvalid, noVerdict("the nodes were not built", cmp.Or(context.Cause(ctx), err))
 	}
 	if err := h.startCluster(ctx); err != nil {
-		return exitInvalid, err
+		err = fmt.Errorf("%w\nThe nodes' logs are in %s", cmp.Or(context.Cause(ctx), err), filepath.Join(h.out, "logs"))
+		return exitInvalid, noVerdict("the run ended before its first fault", err)
 	}
 	h.injectFaults(ctx)
 	notRecovered := h.repairAll(ctx)
@@ -119,6 +120,7 @@ func (h *harness) prepare(ctx context.Context) error {
 		h.log.print("the nodes have a planted bug: %s", bug.Summary)
 	}
 	h.ttl, h.grace = cmp.Or(bug.TTL, defaultTTL), cmp.Or(bug.Grace, defaultGrace)
+	h.log.print("building the nodes, which takes minutes the first time")
 	return h.buildPrograms(ctx, bug)
 }
 
@@ -130,6 +132,7 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 	}
 	began := time.Now()
 	h.log.restartClock(began)
+	h.log.print("starting the nodes and the clients")
 	asked := func(prefix string) bool {
 		return canMount() && slices.ContainsFunc(wanted, func(f fault) bool { return strings.HasPrefix(f.name, prefix) })
 	}
@@ -158,8 +161,8 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 		h.faults = append(h.faults, f)
 	}
 	h.log.print("%d nodes: %s", h.nodes, h.stage.Environment())
-	for _, reason := range h.run.Unavailable {
-		h.log.print("not available on this machine: %s", reason)
+	for _, line := range describeUnavailable(h.run.Unavailable) {
+		h.log.print("%s", line)
 	}
 	h.generator, err = load.Start(context.WithoutCancel(ctx), load.Config{ // clients keep running until all faults are repaired
 		Nodes: func() (nodes []load.Node) {
@@ -179,7 +182,7 @@ func (h *harness) startCluster(ctx context.Context) (err error) {
 	if slices.ContainsFunc(h.faults, func(f fault) bool { return f.kind.Exclusive && !f.kind.ClientsOnly }) {
 		return nil
 	}
-	return h.stage.ChangeSetting(ctx, "erase.within", eraseWithin)
+	return h.generator.ChangeSettings(map[string]string{"erase.within": eraseWithin})
 }
 
 // injectFaults injects faults for the length of the run.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -48,25 +47,34 @@ type ArchiveWorkload struct {
 	done chan struct{}
 }
 
-// startArchiveWorkload posts more messages than the nodes hold in memory, so that some exist only in the archives. It
-// then starts the workload.
+// startArchiveWorkload fills the archives, and then starts the workload.
 func startArchiveWorkload(c *Generator) (*ArchiveWorkload, error) {
 	s := &ArchiveWorkload{generator: c, rng: rand.New(rand.NewPCG(uint64(c.cfg.Seed), 3)), operator: c.operatorConn(),
 		rooms: []string{permanentRoom}, done: make(chan struct{})}
 	s.reader, s.writer = s.newUser(), s.newUser()
 	s.nextRoom()
-	const limit = "limit.history.messages" // This limit is lowered only temporarily, because the other invariants need the whole history in memory.
-	err := c.changeSettings(map[string]string{limit: "20"})
-	if err == nil && !(s.postInitialMessages(c.ctx, s.reader) && s.postInitialMessages(c.ctx, s.writer)) {
-		err = errors.New("load: a post of the scribe was not accepted before the first fault")
-	}
-	if err == nil {
-		err = c.changeSettings(map[string]string{limit: raisedLimits()[limit]})
+	if err := s.fillArchives(); err != nil {
+		s.closeConns()
+		return nil, err
 	}
 	var ctx context.Context
 	ctx, s.stop = context.WithCancel(c.ctx)
 	go s.run(ctx)
-	return s, err
+	return s, nil
+}
+
+// fillArchives posts more messages than the nodes hold in memory, so that some exist only in the archives.
+func (w *ArchiveWorkload) fillArchives() error {
+	const limit = "limit.history.messages" // This limit is lowered only temporarily, because the other invariants need the whole history in memory.
+	if err := w.generator.ChangeSettings(map[string]string{limit: "20"}); err != nil {
+		return err
+	}
+	for _, conn := range []*commandConn{w.reader, w.writer} {
+		if err := w.postInitialMessages(w.generator.ctx, conn); err != nil {
+			return fmt.Errorf("post the first messages: %w", err)
+		}
+	}
+	return w.generator.ChangeSettings(map[string]string{limit: raisedLimits()[limit]})
 }
 
 func (w *ArchiveWorkload) uniqueString(format string) string {
@@ -167,20 +175,26 @@ func (w *ArchiveWorkload) post(ctx context.Context, conn *commandConn, room stri
 	return a.Text, w.execAndRecord(ctx, a, conn, "send "+room[1:]+" "+a.Text, "")
 }
 
-// postInitialMessages posts a batch of messages to permanentRoom, and reports whether all were acknowledged.
-func (w *ArchiveWorkload) postInitialMessages(ctx context.Context, conn *commandConn) bool {
-	from, texts := w.now(), make([]string, initialMessages-1)
+// postInitialMessages posts a batch of messages to permanentRoom. It fails unless all are acknowledged within
+// setUpTimeout.
+func (w *ArchiveWorkload) postInitialMessages(ctx context.Context, conn *commandConn) error {
+	ctx, cancel := withAnswerTimeout(ctx, setUpTimeout)
+	defer cancel()
+	if err := conn.execUntilDone(ctx, "join "+permanentRoom[1:]); err != nil {
+		return err
+	}
+	from, texts := w.now(), make([]string, initialMessages)
 	for i := range texts {
 		texts[i] = w.newText()
 	}
-	_, ok := w.post(ctx, conn, permanentRoom)
-	r, err := conn.exec(ctx, 0, "send --lines "+permanentRoom[1:], strings.Join(texts, "\n")+"\n")
+	send := "send --lines " + permanentRoom[1:]
+	r, err := conn.execConnected(ctx, send, strings.Join(texts, "\n")+"\n")
 	for _, text := range texts {
 		w.ledger.Ops = append(w.ledger.Ops, ledger.Op{
 			Span: ledger.Span{From: from, To: w.now()}, Kind: ledger.Post, Outcome: ledger.Done, Who: conn.identity(), Place: permanentRoom, Text: text,
 		})
 	}
-	return ok && err == nil && r.exit == 0
+	return commandFailure(send, r, err)
 }
 
 // execAndRecord runs a command, or sends lines to a shell if the command is empty, and records the action in the
@@ -250,10 +264,14 @@ func (w *ArchiveWorkload) readRoom(ctx context.Context, method, room string) (re
 func (w *ArchiveWorkload) Stop() ledger.Ledger {
 	w.stop()
 	<-w.done
+	w.closeConns()
+	return w.ledger
+}
+
+func (w *ArchiveWorkload) closeConns() {
 	for _, conn := range []*commandConn{w.operator, w.reader, w.writer} {
 		conn.close()
 	}
-	return w.ledger
 }
 
 // ReadAll reads the lobby and every room of the workload through every node. Stop must have been called. ReadAll

@@ -70,10 +70,10 @@ func (c Config) Validate() error {
 }
 
 const (
-	clientsPerName  = 4  // number of clients per contested nickname
-	openSSHOneIn    = 10 // one in every openSSHOneIn clients uses OpenSSH
-	settingsTimeout = 60 * time.Second
-	contestedNames  = "nova orion lyra vega rigel altair deneb mira atlas electra maia merope"
+	clientsPerName = 4           // number of clients per contested nickname
+	openSSHOneIn   = 10          // one in every openSSHOneIn clients uses OpenSSH
+	setUpTimeout   = time.Minute // for each step before the clients start, so that a slow machine gets a verdict too
+	contestedNames = "nova orion lyra vega rigel altair deneb mira atlas electra maia merope"
 )
 
 // Generator puts load on a cluster with a set of simulated users.

@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,30 +44,26 @@ func (c *Generator) applySettings() error {
 	}
 	all := raisedLimits()
 	maps.Copy(all, c.cfg.Settings)
-	return c.changeSettings(all)
+	return c.ChangeSettings(all)
 }
 
-func (c *Generator) changeSettings(all map[string]string) error {
-	ctx, cancel := context.WithTimeout(c.ctx, settingsTimeout)
+// ChangeSettings changes cluster settings as the operator. It tries for up to a minute.
+func (c *Generator) ChangeSettings(all map[string]string) error {
+	ctx, cancel := withAnswerTimeout(c.ctx, setUpTimeout)
 	defer cancel()
 	o := c.operatorConn()
 	defer o.close()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		for attempt := 0; ; attempt++ {
-			out, exit, err := o.run(ctx, attempt, "admin setting set "+name+" "+all[name])
-			if err == nil && exit == 0 {
-				break
-			}
-			if ctx.Err() != nil || (err == nil && (exit == 1 || exit == 2)) {
-				return fmt.Errorf("load: set %s: exit status %d, %s %w", name, exit, out, errors.Join(err, ctx.Err()))
-			}
-			select {
-			case <-time.After(pollInterval):
-			case <-ctx.Done():
-			}
+		if err := o.execUntilDone(ctx, "admin setting set "+name+" "+all[name]); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// withAnswerTimeout returns a context that ends after the timeout, with a cause that names the timeout.
+func withAnswerTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %s", timeout))
 }
 
 // commandConn is the connection of an operator or a user to one node. It is reused for several commands.
@@ -102,32 +99,79 @@ type commandResult struct {
 	exit           int
 }
 
-// exec runs a command on the connected node, or a shell if the command is empty. If there is no connection, exec
-// first connects to a node, which it selects by the attempt number.
-func (d *commandConn) exec(ctx context.Context, attempt int, command, input string) (r commandResult, err error) {
-	if d.client == nil {
-		nodes := slices.DeleteFunc(d.generator.cfg.Nodes(), func(n Node) bool { return d.pinnedNode != "" && n.Name != d.pinnedNode })
-		if len(nodes) == 0 {
-			return r, errors.New("no node")
-		}
-		n := nodes[attempt%len(nodes)]
-		if d.conn, err = dial(ctx, n); err != nil {
-			return r, err
-		}
-		if d.client, err = handshake(d.conn, d.user, d.key, d.generator.cfg.HostKey); err != nil {
-			d.client = nil
-			return r, err
-		}
-		d.node = n.Name
+// exec runs a command under load, and waits at most commandTimeout for its end.
+func (d *commandConn) exec(ctx context.Context, attempt int, command, input string) (commandResult, error) {
+	if err := d.connect(ctx, attempt); err != nil {
+		return commandResult{}, err
 	}
-	guard := time.AfterFunc(commandTimeout, func() { d.conn.Close() })
-	unhook := context.AfterFunc(ctx, func() { d.conn.Close() })
-	defer guard.Stop()
+	ctx, cancel := withAnswerTimeout(ctx, commandTimeout)
+	defer cancel()
+	return d.execConnected(ctx, command, input)
+}
+
+// execUntilDone repeats a command until it succeeds, the node refuses it, or ctx is done. The command must be
+// idempotent. After a success, the connection is open.
+func (d *commandConn) execUntilDone(ctx context.Context, command string) error {
+	for attempt := 0; ; attempt++ {
+		var r commandResult
+		err := d.connect(ctx, attempt)
+		if err == nil {
+			r, err = d.execConnected(ctx, command, "")
+		}
+		failure := commandFailure(command, r, err)
+		if failure == nil || r.exit == 1 || r.exit == 2 {
+			return failure
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return failure
+		}
+	}
+}
+
+// commandFailure returns an error that says why a command failed, or nil if it succeeded.
+func commandFailure(command string, r commandResult, err error) error {
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", command, err)
+	case r.exit != 0:
+		return fmt.Errorf("%s: exit status %d: %s", command, r.exit, strings.TrimSpace(r.stderr))
+	}
+	return nil
+}
+
+// connect connects to a node, which it selects by the attempt number. It does nothing if there is a connection.
+func (d *commandConn) connect(ctx context.Context, attempt int) (err error) {
+	if d.client != nil {
+		return nil
+	}
+	nodes := slices.DeleteFunc(d.generator.cfg.Nodes(), func(n Node) bool { return d.pinnedNode != "" && n.Name != d.pinnedNode })
+	if len(nodes) == 0 {
+		return errors.New("no node")
+	}
+	n := nodes[attempt%len(nodes)]
+	if d.conn, err = dial(ctx, n); err != nil {
+		return err
+	}
+	if d.client, err = handshake(d.conn, d.user, d.key, d.generator.cfg.HostKey); err != nil {
+		d.client = nil
+		return err
+	}
+	d.node = n.Name
+	return nil
+}
+
+// execConnected runs a command on the connected node, or a shell if the command is empty. It closes the connection
+// when ctx is done.
+func (d *commandConn) execConnected(ctx context.Context, command, input string) (r commandResult, err error) {
+	conn := d.conn
+	unhook := context.AfterFunc(ctx, func() { conn.Close() })
 	defer unhook()
 	s, err := d.client.NewSession()
 	if err != nil {
 		d.close()
-		return r, err
+		return r, cmp.Or(context.Cause(ctx), err)
 	}
 	defer s.Close()
 	var stdout, stderr bytes.Buffer
@@ -145,7 +189,7 @@ func (d *commandConn) exec(ctx context.Context, attempt int, command, input stri
 		return commandResult{stdout.String(), stderr.String(), status.ExitStatus()}, nil
 	}
 	d.close()
-	return r, err
+	return r, cmp.Or(context.Cause(ctx), err)
 }
 
 func (d *commandConn) close() {

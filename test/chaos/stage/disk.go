@@ -19,7 +19,7 @@ func diskFaults() []FaultKind {
 		{Name: "disk-full", Summary: "one node's disk is full", MinDuration: 2 * time.Second, MaxDuration: 8 * time.Second, inject: fillNodeDisk,
 			unavailable: func(s *Stage) string {
 				if !s.cfg.SmallDisks {
-					return "mounting a small file system requires root on Linux"
+					return needsRoot
 				}
 				return ""
 			}},
@@ -76,11 +76,11 @@ func (s *Stage) describeWhetherNodeSurvived(n *node) string {
 }
 
 func straceUnavailableReason(s *Stage) string {
+	if !s.isRoot {
+		return needsRoot
+	}
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"
-	}
-	if _, err := os.Stat("/proc/self/status"); err != nil || os.Geteuid() != 0 {
-		return "tracing a process requires root on Linux"
 	}
 	return ""
 }

@@ -11,10 +11,13 @@ import (
 )
 
 func firewallUnavailableReason(s *Stage) string {
+	if reason := namespacesUnavailableReason(s); reason != "" {
+		return reason
+	}
 	if _, err := exec.LookPath("nft"); err != nil {
 		return "nft is not installed"
 	}
-	return namespacesUnavailableReason(s)
+	return ""
 }
 
 func blockInboundConnections(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, error) {

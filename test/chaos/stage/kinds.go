@@ -32,6 +32,9 @@ func FaultKinds() []FaultKind {
 		dnsFaults(), snapshotFaults(), delayFaults(), longLastingFaults(), crowdFaults())
 }
 
+// needsRoot is the reason for each fault that only root can inject, whatever else the fault needs.
+const needsRoot = "root on Linux is required"
+
 // UnavailableReason returns why the fault cannot be injected on this stage, or "" if it can.
 func (s *Stage) UnavailableReason(k FaultKind) string {
 	if k.unavailable == nil {
@@ -44,7 +47,7 @@ func (s *Stage) UnavailableReason(k FaultKind) string {
 func requireNodes(nodes int) func(*Stage) string {
 	return func(s *Stage) string {
 		if s.cfg.Nodes < nodes {
-			return fmt.Sprintf("this fault requires %d nodes", nodes)
+			return fmt.Sprintf("%d nodes are required", nodes)
 		}
 		return ""
 	}

@@ -62,10 +62,13 @@ func rollingRestart(_ context.Context, s *Stage, d *faultRand) (*ActiveFault, er
 }
 
 func namespacesUnavailableReason(s *Stage) string {
-	if _, ok := s.nodes[0].machine.(readdressableMachine); !ok {
-		return "this fault requires network namespaces"
+	if _, ok := s.nodes[0].machine.(readdressableMachine); ok {
+		return ""
 	}
-	return ""
+	if !s.isRoot {
+		return needsRoot
+	}
+	return "network namespaces are required"
 }
 
 // restartOnOtherPort kills the node, adds portOffset to its peer port and starts it again.

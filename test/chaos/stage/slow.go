@@ -17,12 +17,7 @@ func slowLinkFaults() []FaultKind {
 		{Name: "slow-thin", Summary: "the links of one node have little bandwidth", MinDuration: 3 * time.Second,
 			MaxDuration: 12 * time.Second, inject: injectLowBandwidth},
 		{Name: "slow-lossy", Summary: "the links between nodes lose packets", MinDuration: 3 * time.Second, MaxDuration: 12 * time.Second, inject: injectPacketLoss,
-			unavailable: func(s *Stage) string {
-				if _, ok := s.network.(*loopbackNetwork); ok {
-					return "proxies forward TCP streams and cannot lose packets"
-				}
-				return ""
-			}},
+			unavailable: namespacesUnavailableReason}, // the proxies on loopback forward TCP streams and cannot lose packets
 	}
 }
 

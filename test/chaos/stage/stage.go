@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -56,6 +57,7 @@ type Stage struct {
 	network          network
 	clientMachine    machine
 	environment      string
+	isRoot           bool // this process runs as root on Linux
 	operator         ssh.Signer
 	hostKey          ssh.PublicKey
 	nodes            []*node
@@ -87,14 +89,15 @@ type Endpoint struct {
 // Open starts a cluster and returns when all nodes are voters. The caller must call Close.
 func Open(ctx context.Context, c Config) (*Stage, error) {
 	s := &Stage{cfg: c, links: newLinkTable(), active: map[int]*ActiveFault{}, repairs: map[*node]pendingRepair{}, reports: map[string]statusReport{}}
+	s.isRoot = runtime.GOOS == "linux" && os.Geteuid() == 0
 	if !c.PowerFaults {
-		s.powerUnavailable = errors.New("simulating a power failure requires root on Linux")
+		s.powerUnavailable = errors.New(needsRoot)
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.createMachines(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	starting, cancel := context.WithTimeout(ctx, startTimeout)
+	starting, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("the start took over %s", startTimeout))
 	defer cancel()
 	if err := s.bootstrap(starting); err != nil {
 		return nil, errors.Join(err, s.exitMessages(), s.Close())
@@ -260,7 +263,7 @@ func (s *Stage) startJoiningNode(ctx context.Context, member, n *node) error {
 
 // awaitReady waits until the node serves clients or its process has exited.
 func (n *node) awaitReady(ctx context.Context) error {
-	return poll(ctx, func(ctx context.Context) bool {
+	err := poll(ctx, func(ctx context.Context) bool {
 		if n.runningProcess() == nil {
 			return true
 		}
@@ -269,6 +272,10 @@ func (n *node) awaitReady(ctx context.Context) error {
 		conn, ok := socket.Dial(n.dir)
 		return ok && socket.AwaitReady(attemptCtx, conn) == nil
 	})
+	if err != nil {
+		return fmt.Errorf("%s is not ready: %w", n.name, context.Cause(ctx))
+	}
+	return nil
 }
 
 // member returns the member with that name, or nil.
