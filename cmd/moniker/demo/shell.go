@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	mainPackage    = "cmd/moniker"
-	chaosPackage   = "test/chaos"
-	serviceDataDir = "/var/lib/moniker"
+	mainPackage  = "cmd/moniker"
+	chaosPackage = "test/chaos"
 )
 
 // userShell describes another terminal of the user, in the demo's working directory. The demo and its nodes write
@@ -31,7 +30,7 @@ type userShell struct {
 func findUserShell(c Config) userShell {
 	return userShell{
 		program:   programCommand(c.Program, os.Args[0], isUnderGoRun(os.Getppid())),
-		dirOption: adminDirOption(c.Dir, serviceDataDir, config.DefaultDir()),
+		dirOption: adminDirOption(c.Dir, config.ServiceDir, config.DefaultDir()),
 		inClone:   isDir(mainPackage) && isDir(chaosPackage),
 	}
 }

@@ -13,15 +13,12 @@ import (
 	"moniker/cmd/moniker/node/config"
 )
 
-// serviceDataDir is the data directory of the systemd service.
-const serviceDataDir = "/var/lib/moniker"
-
 // CommandFor returns the start of the command line with which an operator reaches this process's node, whose data
 // directory is dir. It has --dir only if `moniker admin` would not find the node without it.
 func CommandFor(dir string) string {
 	command, found := "moniker admin", cli.ExpandPath(config.Getenv("MONIKER_DIR"))
 	if config.IsService() { // the operator's shell has neither the service's user nor its environment
-		command, found = "sudo "+command, serviceDataDir
+		command, found = "sudo "+command, config.ServiceDir
 	} else if found == "" {
 		found, _ = defaultTargetDir(io.Discard) // without a result, the command gets --dir
 	}
@@ -34,7 +31,7 @@ func CommandFor(dir string) string {
 // defaultTargetDir returns the data directory to use when an admin command does not specify one. It writes notices to
 // w.
 func defaultTargetDir(w io.Writer) (string, error) {
-	return selectDataDir(w, config.DemoDir, serviceDataDir, config.DefaultDir())
+	return selectDataDir(w, config.DemoDir, config.ServiceDir, config.DefaultDir())
 }
 
 // selectDataDir returns the first directory that has a running node. It falls back to the first directory that

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/node/config"
 	"moniker/test/support/cmdtest"
 )
 
@@ -73,7 +74,7 @@ func TestAdvisedCommandHasDirOnlyIfNeeded(t *testing.T) {
 		{"", "", "data", "moniker admin --dir data"},
 		{data, "", data, "moniker admin"},
 		{data, "", "data", "moniker admin --dir data"},
-		{serviceDataDir, "notify", serviceDataDir, "sudo moniker admin"},
+		{config.ServiceDir, "notify", config.ServiceDir, "sudo moniker admin"},
 		{data, "notify", data, "sudo moniker admin --dir " + cli.QuoteArg(data)},
 	} {
 		t.Setenv("NOTIFY_SOCKET", c.notifySocket)

@@ -11,6 +11,9 @@ import (
 // DemoDir is the default directory of `moniker demo`.
 const DemoDir = "./moniker-demo"
 
+// ServiceDir is the data directory of the systemd service.
+const ServiceDir = "/var/lib/moniker"
+
 // userDataDir returns a node's data directory under the per-user data location, such as ~/.local/share. It returns ""
 // if the environment defines no such location. The node uses the subdirectory "moniker/node", because on macOS the
 // chat clients store their files directly in "moniker".

@@ -38,7 +38,7 @@ type Record struct {
 	Peer         string `json:"peer"`
 	Advertise    string `json:"advertise"`   // the address that other nodes dial; defaults to the Peer field
 	Metrics      string `json:"metrics"`     // metrics listen address; empty if disabled
-	SSHConfig    string `json:"ssh_config"`  // ssh_config path for demo users without their own key; may be empty
+	SSHConfig    string `json:"ssh_config"`  // the path of a demo's ssh_config; empty for other nodes
 	Cluster      string `json:"cluster"`     // the cluster's id; empty until the node is a member
 	Node         string `json:"node"`        // the node's id; empty until it has a key
 	Bootstrapped bool   `json:"founder"`     // this node bootstrapped the cluster
