@@ -3,8 +3,8 @@
 //	go run ./test/picture > docs/chat.svg
 //
 // It builds moniker and starts a three-node demo in a temporary directory. Alice connects with `moniker chat` and bob
-// with OpenSSH. Alice's node is killed while she types a message. The SVG shows her terminal at the end. The
-// timestamps differ from run to run. So do the colours of the nicknames, which depend on the users' keys.
+// with OpenSSH. Alice's node is killed while she types a message. The SVG shows her terminal at the end, and
+// that of `admin watch`. The timestamps differ from run to run. So do the keys, and the colours of the nicknames.
 package main
 
 import (
@@ -23,8 +23,11 @@ import (
 	"moniker/test/support/rig"
 )
 
-// title is the README's command for alice.
-const title = "go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1"
+// The titles of the windows are commands of the README.
+const (
+	chatTitle  = "go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1"
+	watchTitle = "go run ./cmd/moniker admin watch"
+)
 
 const (
 	maxDuration = 2 * time.Minute // limit for one run, excluding the build
@@ -73,7 +76,7 @@ func generateScreenshot(ctx context.Context) ([]byte, error) {
 	return runConversation(ctx, program, dir)
 }
 
-// runConversation runs the scripted conversation, and returns alice's screen as an SVG.
+// runConversation runs the scripted conversation, and returns the screens of alice and of the watch as an SVG.
 func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 	config := filepath.Join(dir, "ssh_config")
 	alice, err := connect(ctx, "alice", exec.Command(program, "chat", "-F", config, "alice@n1"))
@@ -86,6 +89,14 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 		return nil, err
 	}
 	defer bob.Close()
+	watch, err := rig.StartInTerminal(exec.Command(program, "admin", "--dir", dir, "watch"), columns, watchRows)
+	if err != nil {
+		return nil, err
+	}
+	defer watch.Close()
+	if err := awaitText(ctx, watch, "bob"); err != nil {
+		return nil, err
+	}
 	for _, step := range []struct {
 		from  *user
 		keys  string
@@ -111,20 +122,24 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 			}
 		}
 	}
-	// /cluster needs some seconds to notice the dead node. Bob asks until it has, so that alice has to ask only once.
-	const degraded = "2 of 3 voters up"
-	err = rig.Poll(ctx, time.Second, func() bool {
-		bob.Keyboard.WriteString("/cluster\r")
-		return strings.Contains(bob.Screen.Text(), degraded)
-	})
-	if err != nil {
+	if err := awaitText(ctx, watch, "node lease over"); err != nil {
 		return nil, err
 	}
-	alice.Keyboard.WriteString("/cluster\r")
-	if err := alice.waitFor(ctx, degraded); err != nil {
-		return nil, err
+	return drawSVG(capture(chatTitle, alice.Screen), capture(watchTitle, watch.Screen)), nil
+}
+
+// awaitText waits until the text is on the terminal's screen.
+func awaitText(ctx context.Context, term *rig.Terminal, text string) error {
+	if err := rig.Poll(ctx, pollInterval, func() bool { return strings.Contains(term.Screen.Text(), text) }); err != nil {
+		return fmt.Errorf("the screen does not show %q: %w\n%s", text, err, term.Screen.Text())
 	}
-	return drawSVG(title, alice.Screen.Cells(), alice.Screen.Cursor()), nil
+	return nil
+}
+
+// capture returns a window with the screen's rows down to the cursor.
+func capture(title string, screen *rig.Screen) window {
+	cursor := screen.Cursor()
+	return window{title, screen.Cells()[:cursor.Y+1], cursor}
 }
 
 // killNode kills the process that runs in the given data directory.

@@ -18,47 +18,64 @@ const (
 	baseline   = 14 // distance from the top of a row to the text baseline
 	margin     = 14
 	titleSpace = 30
+
+	titleBaseline = 20
+	windowGap     = 10
 )
 
 // fonts lists the monospace fonts of macOS, Windows and Linux. It omits emoji fonts, because they also contain
 // digits, which some viewers would use instead of the monospace digits.
 const fonts = "ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', 'Liberation Mono', monospace"
 
-// drawSVG renders a terminal screen on a dark background. It supports only the styles that the chat uses: foreground
-// colours, bold, dim, italic and underline. Each row is an SVG text element, so that the text can be selected. Each
-// run of text has an explicit position and length, because character widths differ between fonts.
-func drawSVG(title string, screen [][]vt.Cell, cursor vt.Coord) []byte {
-	width := 2 * margin
-	if len(screen) > 0 {
-		width += int(cellWidth * float64(len(screen[0])))
+// window is a terminal's screen with a title.
+type window struct {
+	title  string
+	screen [][]vt.Cell
+	cursor vt.Coord
+}
+
+func (w window) width() int  { return int(cellWidth*float64(len(w.screen[0]))) + 2*margin }
+func (w window) height() int { return titleSpace + rowHeight*len(w.screen) + 2*margin }
+
+// drawSVG renders the windows below each other.
+func drawSVG(windows ...window) []byte {
+	var body bytes.Buffer
+	width, top := 0, 0
+	for _, w := range windows {
+		w.draw(&body, top)
+		width = max(width, w.width())
+		top += w.height() + windowGap
 	}
-	height := titleSpace + rowHeight*len(screen) + 2*margin
-	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="%s" font-size="%d" fill="#d1d7e0">`+"\n",
-		width, height, fonts, fontSize)
-	fmt.Fprintf(&b, `<rect width="%d" height="%d" rx="8" fill="#0d1117"/>`+"\n", width, height)
-	fmt.Fprintf(&b, `<path d="M0 %d.5H%d" stroke="#30363d"/>`+"\n", titleSpace, width)
-	fmt.Fprintf(&b, `<text x="%d" y="20" text-anchor="middle" fill="#9198a1">%s</text>`+"\n", width/2, escape(title))
-	top := titleSpace + margin
-	fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="#9198a1"/>`+"\n",
-		columnX(int(cursor.X)), top+rowHeight*int(cursor.Y), cellWidth, rowHeight-1)
-	for y, row := range screen {
+	const document = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" ` +
+		`font-family="%s" font-size="%d" fill="#d1d7e0">` + "\n%s</svg>\n"
+	return fmt.Appendf(nil, document, width, top-windowGap, fonts, fontSize, &body)
+}
+
+// draw renders the window on a dark background. It supports only the styles that the chat uses: foreground colours,
+// bold, dim, italic and underline. Each row is an SVG text element, so that the text can be selected. Each run of text
+// has an explicit position and length, because character widths differ between fonts.
+func (w window) draw(b *bytes.Buffer, top int) {
+	fmt.Fprintf(b, `<rect y="%d" width="%d" height="%d" rx="8" fill="#0d1117"/>`+"\n", top, w.width(), w.height())
+	fmt.Fprintf(b, `<path d="M0 %d.5H%d" stroke="#30363d"/>`+"\n", top+titleSpace, w.width())
+	fmt.Fprintf(b, `<text x="%d" y="%d" text-anchor="middle" fill="#9198a1">%s</text>`+"\n", w.width()/2, top+titleBaseline, escape(w.title))
+	top += titleSpace + margin
+	fmt.Fprintf(b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="#9198a1"/>`+"\n",
+		columnX(int(w.cursor.X)), top+rowHeight*int(w.cursor.Y), cellWidth, rowHeight-1)
+	for y, row := range w.screen {
 		all := splitIntoRuns(row)
 		if len(all) == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, `<text y="%d" xml:space="preserve">`, top+rowHeight*y+baseline)
+		fmt.Fprintf(b, `<text y="%d" xml:space="preserve">`, top+rowHeight*y+baseline)
 		for _, r := range all {
-			fmt.Fprintf(&b, `<tspan x="%.1f"`, columnX(r.column))
+			fmt.Fprintf(b, `<tspan x="%.1f"`, columnX(r.column))
 			if r.width > 1 && r.width == len(r.text) { // several ASCII characters, as opposed to one wide character
-				fmt.Fprintf(&b, ` textLength="%.1f"`, cellWidth*float64(r.width))
+				fmt.Fprintf(b, ` textLength="%.1f"`, cellWidth*float64(r.width))
 			}
-			fmt.Fprintf(&b, `%s>%s</tspan>`, styleAttributes(r.style), escape(r.text))
+			fmt.Fprintf(b, `%s>%s</tspan>`, styleAttributes(r.style), escape(r.text))
 		}
 		b.WriteString("</text>\n")
 	}
-	b.WriteString("</svg>\n")
-	return b.Bytes()
 }
 
 // columnX returns the x coordinate of a column's left edge.

@@ -21,7 +21,7 @@ func renderOutput(t *testing.T, output string) string {
 	if _, err := screen.Write([]byte(output)); err != nil {
 		t.Fatal(err)
 	}
-	return string(drawSVG("a <title>", screen.Cells(), screen.Cursor()))
+	return string(drawSVG(capture("a <title>", screen)))
 }
 
 func TestTerminalOutputIsRenderedAsSVG(t *testing.T) {
@@ -61,11 +61,15 @@ func TestCheckedInScreenshotIsValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Contains(strings.Split(string(readme), "\n"), shown[0]) {
-		t.Errorf("the title %q is not a command of the README", shown[0])
+	for _, title := range []string{chatTitle, watchTitle} {
+		if !slices.Contains(shown, title) || !slices.Contains(strings.Split(string(readme), "\n"), title) {
+			t.Errorf("want %q as a title of the picture and as a command of the README", title)
+		}
 	}
-	if !strings.Contains(strings.Join(shown, "\n"), "2 of 3 voters up") {
-		t.Error("the picture shows no dead node")
+	for _, event := range []string{`attached +alice .* n[23]`, `down .* n1`} {
+		if !slices.ContainsFunc(shown, regexp.MustCompile(event).MatchString) {
+			t.Errorf("the picture's watch has no row that matches %q:\n%s", event, strings.Join(shown, "\n"))
+		}
 	}
 	for _, user := range []string{"alice", "bob"} {
 		message := regexp.MustCompile(`^\d\d:\d\d[ >] *` + user + `  \S`)

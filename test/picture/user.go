@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	columns = 80
-	rows    = 13
+	columns   = 80
+	rows      = 8 // of a user's terminal, so that the greeting scrolls away
+	watchRows = 24
 
 	pollInterval = 10 * time.Millisecond
 
