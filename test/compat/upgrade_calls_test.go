@@ -83,7 +83,7 @@ func (n *node) awaitStatus(t *testing.T, text string) {
 	}
 }
 
-// findUpgradeGate returns the command of upgrade.md for which a script waits before it upgrades the next node.
+// findUpgradeGate returns the command on a page of the manual for which a script waits before it upgrades the next node.
 func findUpgradeGate(t *testing.T, page string) string {
 	t.Helper()
 	gate := regexp.MustCompile(`(?m)^moniker admin status --json \| jq .*$`).FindString(page)
@@ -94,7 +94,7 @@ func findUpgradeGate(t *testing.T, page string) string {
 }
 
 func currentUpgradeGate(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/upgrade.md")
+	page, err := os.ReadFile("../../docs/nodes.md")
 	must(t, err)
 	return findUpgradeGate(t, string(page))
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // firstExamples says where the first example of each page for users and operators runs, and what it must print. The
-// first example of install.md builds the package, so .ci/package runs it. outage_test.go plays calls.md.
+// first example of install.md builds the program, so .ci/package runs it. outage_test.go plays calls.md.
 var firstExamples = []struct {
 	page, host, output string
 	quitKeys           string // the keys that end an example that keeps running
@@ -63,12 +63,13 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 	t.Run("a team and its cards", func(t *testing.T) {
 		follow := func(heading string) rig.Result {
 			script := strings.Join(shellLines(installSection(t, heading)), "\n")
-			hosts["chat1"].writeFile("example", withoutSudo(script))
-			return hosts["chat1"].run("sh -e example", "")
+			return hosts["chat1"].runScript(script, "")
 		}
 		follow("Admit the team").Want(t, exitOK)
 		hosts["chat2"].run("ssh -p 2222 bob@chat1 admin operator list", "").Want(t, exitOK, "alice", "bob")
-		follow("Hand out cards").Want(t, exitOK, "Host moniker-chat1", "Without push")
+		follow("Hand out cards").Want(t, exitOK, "Host moniker-chat1")
+		list := mustFindInOutput(t, installSection(t, "Turn push on"), "moniker admin [^`]+")
+		hosts["chat1"].run(list, "").Want(t, exitOK, "Without push")
 	})
 	t.Run("calls of a script", func(t *testing.T) {
 		hosts["laptop"].run("ssh -p 2222 alice@chat1 join ops", "").Want(t, exitOK)
@@ -90,8 +91,7 @@ func TestFirstExampleOfEveryPageWorks(t *testing.T) {
 	})
 	t.Run("printed ssh_config", func(t *testing.T) {
 		script, _ := cutFirstExample(readSection(t, "docs/connect.md", "When a node fails"))
-		hosts["laptop"].writeFile("example", script)
-		hosts["laptop"].run("sh -e example", "hello again\n").Want(t, exitOK, "alice  hello again")
+		hosts["laptop"].runScript(script, "hello again\n").Want(t, exitOK, "alice  hello again")
 	})
 }
 
@@ -105,7 +105,7 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 		hosts[h.name] = h
 	}
 	startNodesByManual(t, hosts)
-	listOwnKeyByManual(t, hosts["chat1"])
+	hosts["chat1"].addToTeam("alice", hosts["chat1"], defaultPublicKey)
 	hosts["chat1"].addToTeam("alice", hosts["laptop"], defaultPublicKey)
 	hosts["chat1"].addToTeam("bob", hosts["chat2"], defaultPublicKey)
 	return hosts
@@ -114,15 +114,12 @@ func setUpClusterByManual(t *testing.T) map[string]*namedHost {
 // startNodesByManual starts the nodes on chat1, chat2 and chat3, and returns their processes by name.
 func startNodesByManual(t *testing.T, hosts map[string]*namedHost) map[string]*rig.Process {
 	t.Helper()
-	single := hosts["chat1"].start(shellLines(installSection(t, "One server"))[0], " is ready")
+	single := hosts["chat1"].start(singleServerCommand(t), " is ready")
 	node := restartWithPeers(t, single, hosts["chat1"], " is starting") // A server without users is ready only with its peers.
 	others := startOtherNodes(t, hosts["chat1"], hosts["chat2"], hosts["chat3"])
 	node.Out.Await(t, " is ready")
 	return map[string]*rig.Process{"chat1": node, "chat2": others[0], "chat3": others[1]}
 }
-
-// withoutSudo adapts commands for the package to a node that the test's own user runs.
-func withoutSudo(script string) string { return strings.ReplaceAll(script, "sudo ", "") }
 
 // cutFirstExample returns the content of a page's first sh block, and the text after that block.
 func cutFirstExample(page string) (script, rest string) {

@@ -116,7 +116,7 @@ func (d outageDay) setUpDrill() (script string) {
 	key := d.mustRun("chat3", "cat .ssh/drill.pub").Out
 	d.mustRun("chat2", "echo 'drill "+strings.TrimSpace(key)+"' >> team; moniker admin team sync team")
 	setup, _ := cutFirstExample(section)
-	d.mustRun("chat3", withoutSudo(setup))
+	d.mustRun("chat3", setup)
 	return readRepoFile(d.T, "cmd/moniker/package/drill.sh")
 }
 

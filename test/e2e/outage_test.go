@@ -48,7 +48,7 @@ func prepareOutageDay(t *testing.T, withBadToken ...string) outageDay {
 	d.nodes = startNodesByManual(t, d.hosts)
 	d.setUpTeam()
 	printCard, _ := cutFirstExample(installSection(t, "Hand out cards"))
-	d.card = d.hosts["chat2"].printCard("env MONIKER_DIR=data " + withoutSudo(printCard))
+	d.card = d.hosts["chat2"].printCard("env MONIKER_DIR=data " + printCard)
 	return d
 }
 
@@ -119,10 +119,10 @@ func (d outageDay) killLeader() {
 
 // restartNode starts a stopped node with its command from the manual.
 func (d outageDay) restartNode(name string) {
-	grow := growCommands(d.T)
-	line := grow[2]
+	grow := readGrowSteps(d.T)
+	line := grow.startOther
 	if name == "chat1" {
-		line = grow[1]
+		line = grow.restartFirst
 	}
 	d.nodes[name] = d.hosts[name].start(line, name+" is ready")
 }

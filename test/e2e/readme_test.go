@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -38,7 +37,7 @@ func TestReadmeCommandsWork(t *testing.T) {
 			d.mustAdmin(t, "setting", "set", "allowlist", "1")
 		}
 	}
-	for _, want := range []string{"demo", "install", "tests", "ssh", "admin", "by hand"} {
+	for _, want := range []string{"demo", "build", "trial", "tests", "ssh", "admin", "by hand"} {
 		if !seen[want] {
 			t.Errorf("README.md has no command of this kind: %s", want)
 		}
@@ -55,10 +54,21 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
-	case l == "go run ./cmd/moniker chat -F moniker-demo/ssh_config alice@n1": // TestReadmeDemoDoesWhatItsPictureShows runs this command.
-		return "chat"
-	case l == "moniker serve --init --push "+publicPushServer: // TestReadmeLeadsTeamToRollCallWithNtfy runs this command.
-		return "one server"
+	case slices.Contains(readmeDemo(t), l) && !strings.HasPrefix(l, "ssh "): // TestReadmeDemoDoesWhatItsPictureShows runs these commands.
+		return "story"
+	case l == "go build ./cmd/moniker":
+		built := filepath.Join(t.TempDir(), "moniker")
+		build := exec.Command("go", slices.Insert(words[1:], 1, "-o", built)...)
+		build.Dir = filepath.Join("..", "..")
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", l, err, out)
+		}
+		run(t, d.env, "", built, "version").Want(t, exitOK, "moniker")
+		return "build"
+	case l == "CGO_ENABLED=0 go build ./cmd/moniker": // .ci/package runs this command.
+		return "package"
+	case slices.Contains(readmeTrial(t), l): // TestReadmeTeamTrialRunsAsPasted runs these commands.
+		return "trial"
 	case slices.Contains(diskRunbook(t), l): // TestRunbookRecoversFromFullDisksOnAllNodes runs these commands.
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnPackagedInstall runs these commands.
@@ -77,17 +87,6 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "admin"
 	case l == "go test ./...": // Skip this command, because it would run this test recursively.
 		return "tests"
-	case l == "go install ./cmd/moniker":
-		bin := t.TempDir()
-		install := exec.Command("go", "install", "./cmd/moniker")
-		install.Dir, install.Env = filepath.Join("..", ".."), append(os.Environ(), "GOBIN="+bin)
-		if out, err := install.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", l, err, out)
-		}
-		if _, err := os.Stat(filepath.Join(bin, "moniker")); err != nil {
-			t.Error(err)
-		}
-		return "install"
 	case strings.HasPrefix(l, "go run ./test/"): // Only check that the program exists.
 		if found, _ := filepath.Glob(filepath.Join("..", "..", words[2], "*.go")); len(found) == 0 {
 			t.Errorf("%s: there is no such program", l)
@@ -105,6 +104,9 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		_, filter, _ := strings.Cut(l, "|")
 		run(t, d.env, d.mustAdmin(t, "status", "--json").Out, "sh", "-c", filter).Want(t, 0, "true")
 		return "script"
+	case strings.HasSuffix(l, ` "$text"`):
+		runSendVariableCommand(t, d, l)
+		return "script"
 	case strings.HasPrefix(l, "git log "):
 		runCommitMessageCommand(t, d, l)
 		return "script"
@@ -112,7 +114,7 @@ func runReadmeCommand(t *testing.T, d *demoCluster, manual *readmeCluster, l str
 		return "script"
 	case strings.Contains(l, " moniker.conf"): // TestFirstExampleOfEveryPageWorks runs these commands too.
 		return "ssh config"
-	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
+	case regexp.MustCompile(`^moniker (serve|admin) --dir data |head .* > secret\)$`).MatchString(l):
 		manual.run(t, l)
 		return "by hand"
 	case short != l && strings.HasPrefix(short, "admin "), strings.HasPrefix(l, "moniker admin "):
@@ -161,6 +163,20 @@ func runCommitMessageCommand(t *testing.T, d *demoCluster, l string) {
 	}
 }
 
+// runSendVariableCommand runs the documented command that posts a variable in #ops, with texts that look like options.
+func runSendVariableCommand(t *testing.T, d *demoCluster, l string) {
+	t.Helper()
+	const input = "the script's own input"
+	l = strings.Replace(l, "-p 2222 alice@chat1", "-F "+d.path("ssh_config")+" alice@n1", 1)
+	d.runSSH(t, "alice", "alice", "n1", "", "join", "ops").Want(t, exitOK)
+	run(t, d.env, input, "sh", "-c", "text=--json; "+l).Want(t, exitOK)
+	run(t, d.env, input, "sh", "-c", "text=-; "+l)
+	posted := d.runSSH(t, "alice", "alice", "n1", "", "history", "ops").Want(t, exitOK, "--json")
+	if strings.Contains(posted.Out, input) {
+		t.Errorf("%s posts its standard input: %s", l, posted)
+	}
+}
+
 // withDemoDir returns the arguments of an admin command with --dir set to the demo's directory.
 func withDemoDir(d *demoCluster, args []string) []string {
 	for i, a := range args {
@@ -172,7 +188,7 @@ func withDemoDir(d *demoCluster, args []string) []string {
 	return append([]string{args[0], "--dir", d.dir}, args[1:]...)
 }
 
-// readmeCluster is the three-node cluster that the README sets up by hand. The nodes share one working directory,
+// readmeCluster is the three-node cluster that install.md sets up by hand. The nodes share one working directory,
 // which holds the secret.
 type readmeCluster struct {
 	demo *demoCluster // stops the nodes when the test ends
@@ -184,13 +200,13 @@ func newReadmeCluster(t *testing.T, d *demoCluster) *readmeCluster {
 	return &readmeCluster{demo: d, dir: t.TempDir(), port: ports.Free(t)}
 }
 
-// run executes a command line from the README. If the command is `moniker serve`, run starts all three nodes with it
+// run executes a command line from install.md. If the command is `moniker serve`, run starts all three nodes with it
 // and waits until they are ready. Any other command runs only for the first node.
 func (c *readmeCluster) run(t *testing.T, line string) {
 	t.Helper()
 	on := func(machine int, line string) []string {
 		line = strings.NewReplacer("moniker ", program+" ", "--dir data", fmt.Sprint("--dir data", machine)).Replace(line)
-		return []string{"sh", "-c", "cd " + c.dir + " && exec " + line}
+		return []string{"sh", "-c", "cd " + c.dir + " && " + line}
 	}
 	if !strings.HasPrefix(line, "moniker serve ") {
 		run(t, c.demo.env, "", "sh", on(0, line)[1:]...).Want(t, exitOK)
@@ -200,7 +216,7 @@ func (c *readmeCluster) run(t *testing.T, line string) {
 	line = strings.NewReplacer("chat1:7201", peer(0), "chat2:7201", peer(1), "chat3:7201", peer(2)).Replace(line)
 	var all []*rig.Process
 	for i := range 3 {
-		all = append(all, c.demo.launch(t, on(i, fmt.Sprintf("%s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, c.port+i, peer(i)))...))
+		all = append(all, c.demo.launch(t, on(i, fmt.Sprintf("exec %s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, c.port+i, peer(i)))...))
 	}
 	for _, node := range all {
 		if err := node.AwaitOutput(" is ready", waitTimeout); err != nil {
@@ -212,8 +228,8 @@ func (c *readmeCluster) run(t *testing.T, line string) {
 // readDocs returns the text of the README and of the manuals for users and for operators.
 func readDocs(t *testing.T) string {
 	t.Helper()
-	// Other tests run the sections of install.md that need the package or ntfy, and those that start with one server.
-	all := readRepoFile(t, "README.md") + installSection(t, "Three nodes without the package")
+	// Other tests run the later sections of install.md, which need a team, the package or ntfy.
+	all := readRepoFile(t, "README.md") + installSection(t, "Start three nodes")
 	for _, topic := range []string{
 		"reference", "troubleshooting", "access", "nodes", "retention", "backup", "upgrade", "chat", "connect", "scripts",
 	} {
@@ -236,15 +252,19 @@ func diskRunbook(t *testing.T) []string {
 	return shellLines(readSection(t, "docs/troubleshooting.md", "A disk fills"))
 }
 
-// readSection returns the text between a second-level heading of a Markdown page and the next one.
+// readSection returns the text under a heading of a Markdown page, with its subsections.
 func readSection(t *testing.T, page, heading string) string {
 	t.Helper()
-	_, section, found := strings.Cut(readRepoFile(t, page), "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("%s has no section %q", page, heading)
+	text := readRepoFile(t, page)
+	for _, mark := range []string{"\n## ", "\n### "} {
+		if _, section, found := strings.Cut(text, mark+heading+"\n"); found {
+			section, _, _ = strings.Cut(section, "\n## ")
+			section, _, _ = strings.Cut(section, mark)
+			return section
+		}
 	}
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	t.Fatalf("%s has no section %q", page, heading)
+	return ""
 }
 
 // shellLines returns the command lines in the sh blocks of a Markdown text.

@@ -19,10 +19,25 @@ func installSection(t *testing.T, heading string) string {
 	return readSection(t, "docs/install.md", heading)
 }
 
-// growCommands returns the commands with which docs/nodes.md grows one server to three nodes.
-func growCommands(t *testing.T) []string {
+// singleServerCommand returns the README's command that starts one server, for a program on the PATH.
+func singleServerCommand(t *testing.T) string {
 	t.Helper()
-	return shellLines(readSection(t, "docs/nodes.md", "Grow to three nodes"))
+	return mustFindInOutput(t, strings.Join(readmeTrial(t), "\n"), "moniker serve .*")
+}
+
+// growSteps has the commands with which the manual grows one server to three nodes.
+type growSteps struct {
+	createSecret, restartFirst, startOther, check string
+}
+
+func readGrowSteps(t *testing.T) growSteps {
+	t.Helper()
+	install := shellLines(installSection(t, "Start three nodes"))
+	restart := shellLines(readSection(t, "docs/nodes.md", "Grow to three nodes"))
+	if len(install) != 4 || len(restart) != 1 {
+		t.Fatalf("the pages have other steps: %q, %q", install, restart)
+	}
+	return growSteps{createSecret: install[1], restartFirst: restart[0], startOther: install[2], check: install[3]}
 }
 
 // namedHost is a machine with its own host name and home directory, so that documented commands can run on it
@@ -88,18 +103,17 @@ func (h *namedHost) start(line, awaited string) *rig.Process {
 	return h.demo.launchAndAwaitOutput(h.t, awaited, h.shellCommandLine(line)...)
 }
 
+// runScript runs shell commands in the host's home directory, as if they were pasted.
+func (h *namedHost) runScript(script, input string) rig.Result {
+	h.t.Helper()
+	h.writeFile("script", script)
+	return h.run("sh -e script", input)
+}
+
 // defaultPublicKey is the file of the key that ssh offers on each namedHost.
 const defaultPublicKey = ".ssh/id_ed25519.pub"
 
-// listOwnKeyByManual runs the commands of "One server" that create a team with the host's own key as alice.
-func listOwnKeyByManual(t *testing.T, h *namedHost) {
-	t.Helper()
-	for _, line := range shellLines(installSection(t, "One server"))[1:3] {
-		h.run(line, "").Want(t, exitOK)
-	}
-}
-
-// addToTeam adds a key file of another host to this host's team file, and syncs the team.
+// addToTeam adds a key file of any host to this host's team file, and syncs the team.
 func (h *namedHost) addToTeam(nick string, owner *namedHost, keyFile string) {
 	h.t.Helper()
 	h.run("cat >> team", nick+" "+owner.run("cat "+keyFile, "").Want(h.t, exitOK).Out).Want(h.t, exitOK)
@@ -127,7 +141,7 @@ func mustFindInOutput(t *testing.T, output, pattern string) string {
 func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2")
 	server, friend := hosts[0], hosts[1]
-	line := shellLines(installSection(t, "One server"))[0]
+	line := singleServerCommand(t)
 	server.run("moniker serve", "").Want(t, 2, line)
 	node := server.start(line, "team sync FILE\n")
 	login := strings.Replace(mustFindInOutput(t, node.Out.String(), "ssh .*NAME@.*"), "NAME", "bob", 1)
@@ -165,47 +179,42 @@ func TestInitFlagAloneStartsUsableServer(t *testing.T) {
 	friend.start(join, " is ready")
 }
 
-// restartWithPeers follows the first two steps of "Grow to three nodes" for the server that runs as node on first. It
-// returns the new process when that has printed awaited.
+// restartWithPeers creates the secret, and restarts the server that runs as node on first. It returns the new process
+// when that has printed awaited.
 func restartWithPeers(t *testing.T, node *rig.Process, first *namedHost, awaited string) *rig.Process {
 	t.Helper()
-	grow := growCommands(t)
-	first.run(grow[0], "").Want(t, exitOK)
+	grow := readGrowSteps(t)
+	first.runScript(grow.createSecret, "").Want(t, exitOK)
 	stopNode(t, node, syscall.SIGINT)
-	return first.start(grow[1], awaited)
+	return first.start(grow.restartFirst, awaited)
 }
 
-// startOtherNodes follows the last two steps of "Grow to three nodes", and returns the processes of the others.
+// startOtherNodes copies the secret to the others, and starts them. It returns their processes when all three are voters.
 func startOtherNodes(t *testing.T, first *namedHost, others ...*namedHost) []*rig.Process {
 	t.Helper()
-	grow := growCommands(t)
+	grow := readGrowSteps(t)
 	var nodes []*rig.Process
 	for _, h := range others {
 		h.writeFile("secret", first.run("cat secret", "").Out)
-		nodes = append(nodes, h.demo.launch(t, h.shellCommandLine(grow[2])...))
+		nodes = append(nodes, h.demo.launch(t, h.shellCommandLine(grow.startOther)...))
 	}
 	for i, node := range nodes {
 		if err := node.AwaitOutput(others[i].name+" is ready", waitTimeout); err != nil {
 			t.Fatal(err)
 		}
 	}
-	first.run(grow[3], "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
+	others[0].run(grow.check, "").Want(t, exitOK, "3 of 3 voters up", "chat1:2222")
 	return nodes
 }
 
 func TestOneServerGrowsToThree(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "chat2", "chat3", "laptop")
 	first, laptop := hosts[0], hosts[3]
-	one, grow := shellLines(installSection(t, "One server")), growCommands(t)
-	if len(one) != 4 || len(grow) != 4 {
-		t.Fatalf("the page has other steps: %q, %q", one, grow)
-	}
-	node := first.start(one[0], " is ready")
-	first.run(one[3], "").Want(t, exitRefused, notAllowlistedText)
-	listOwnKeyByManual(t, first)
-	first.run(one[3], "").Want(t, exitOK)
+	serve, firstLogin := singleServerCommand(t), mustFindInOutput(t, installSection(t, "Admit the team"), "ssh -p [^`]+")
+	node := first.start(serve, " is ready")
+	laptop.run(firstLogin, "").Want(t, exitRefused, notAllowlistedText)
 	first.addToTeam("alice", laptop, defaultPublicKey)
-	laptop.run(one[3], "said on one server\n").Want(t, exitOK)
+	laptop.run(firstLogin, "said on one server\n").Want(t, exitOK)
 	first.run("moniker admin nick list --json", "").Want(t, exitOK, `"registered":true`)
 	hostKey := mustFindInOutput(t, laptop.run("cat .ssh/known_hosts", "").Out, "ssh-ed25519 .*")
 
@@ -220,7 +229,7 @@ func TestOneServerGrowsToThree(t *testing.T) {
 	const login = "ssh -o StrictHostKeyChecking=yes -p 2222 alice@chat%d %s"
 	laptop.run(fmt.Sprintf(login, 2, "send lobby said without chat1"), "").Want(t, exitOK)
 	laptop.run(fmt.Sprintf(login, 3, "history lobby"), "").Want(t, exitOK, "said on one server")
-	first.start(one[0], "chat1 is ready: ssh -p 2222 chat1\n") // The original --init command must not bootstrap a second cluster.
+	first.start(serve, "chat1 is ready: ssh -p 2222 chat1\n") // The original --init command must not bootstrap a second cluster.
 	laptop.run(fmt.Sprintf(login, 1, "history lobby"), "").Want(t, exitOK, "said on one server", "said without chat1")
 }
 
@@ -228,9 +237,30 @@ func TestServerBehindNATSuggestsAdvertisePeerFlag(t *testing.T) {
 	hosts := newNamedHosts(t, "chat1", "router")
 	server := hosts[0]
 	server.writeFile("hosts", hosts[1].machine.ip+" chat1 chat2 chat3\n")
-	grow := growCommands(t)
-	server.run(grow[0], "").Want(t, exitOK)
+	grow := readGrowSteps(t)
+	server.runScript(grow.createSecret, "").Want(t, exitOK)
 	stopNode(t, server.start("moniker serve --init --init-wait 0", " is ready"), syscall.SIGINT)
-	short, _, _ := strings.Cut(grow[1], " --advertise-peer")
+	short, _, _ := strings.Cut(grow.restartFirst, " --advertise-peer")
 	server.start(short, " is starting").Err.Await(t, "its address stays 127.0.0.1:7201. To name its entry: --advertise-peer")
+}
+
+// TestTeamOfTwoChatsOnThreeNewNodes follows the first sections of install.md, without the package and without ntfy.
+func TestTeamOfTwoChatsOnThreeNewNodes(t *testing.T) {
+	hosts := newNamedHosts(t, "chat1", "chat2", "chat3")
+	steps := readGrowSteps(t)
+	hosts[0].runScript(steps.createSecret, "").Want(t, exitOK)
+	startOtherNodes(t, hosts[0], hosts...)
+
+	alice, bob := hosts[0], hosts[1]
+	alice.writeFile("team", "alice "+alice.run("cat "+defaultPublicKey, "").Out+"bob "+bob.run("cat "+defaultPublicKey, "").Out)
+	export := mustFindInOutput(t, installSection(t, "Start three nodes"), "export [^`]+")
+	admit, _ := cutFirstExample(installSection(t, "Admit the team"))
+	answer := mustFindInOutput(t, readSection(t, "docs/nodes.md", "Before you stop a node"), "Safe to .*")
+	alice.runScript(export+"\n"+admit, "").Want(t, exitOK)
+
+	alice.run("ssh -p 2222 alice@chat1", "hello bob\n").Want(t, exitOK)
+	bob.run("ssh -p 2222 bob@chat3 history lobby", "").Want(t, exitOK, "hello bob")
+	rig.Eventually(t, waitTimeout, "the status says "+answer, func() bool {
+		return strings.Contains(bob.run("ssh -p 2222 bob@chat2 admin status", "").Out, answer)
+	})
 }

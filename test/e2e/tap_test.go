@@ -192,7 +192,7 @@ func checkTapWithoutAccounts(t *testing.T, ntfyConfig, wantQuery string) {
 // token.
 func pushVariablesOfManual(t *testing.T, url, token string) []string {
 	t.Helper()
-	section := strings.NewReplacer("https://ntfy.example.org", url, "the content of the file token", token).Replace(installSection(t, "Start three nodes"))
+	section := strings.NewReplacer("https://ntfy.example.org", url, "the content of the file token", token).Replace(installSection(t, "Turn push on"))
 	variables := regexp.MustCompile(`(?m)^MONIKER_PUSH.*`).FindAllString(section, -1)
 	if !slices.Contains(variables, "MONIKER_PUSH="+url) {
 		t.Fatalf("the manual's variables do not name the test's ntfy server: %q", variables)
