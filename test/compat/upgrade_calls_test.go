@@ -61,7 +61,7 @@ func startTeamWithPush(t *testing.T, creator release, ntfyURL string, further ..
 func (c teamWithPush) restartWithCurrentBinary(n *node) {
 	n.shutDown(c.t)
 	n.start(c.t, program)
-	c.awaitUpgradeGate(currentUpgradeGate(c.t), true, c.nodes...)
+	c.awaitUpgradeGate(currentUpgradeGate(c.t), true, n)
 }
 
 // rollBack restarts a node with the previous release, and waits until the command of that release's manual succeeds.
@@ -118,19 +118,20 @@ func (c teamWithPush) awaitUpgradeGate(gate string, wantOpen bool, nodes ...*nod
 	}
 }
 
-// checkUpgradeGates checks on every node that the commands of both manuals succeed, but not while the last node is down.
+// checkUpgradeGates checks that the commands of both manuals succeed, but not while the last node is down. The released
+// command runs on every node, and the current one on the upgraded nodes.
 func (c teamWithPush) checkUpgradeGates() {
-	gates := []string{releasedUpgradeGate(c.t), currentUpgradeGate(c.t)}
-	for _, gate := range gates {
-		c.awaitUpgradeGate(gate, true, c.nodes...)
+	await := func(wantOpen bool, nodes []*node) {
+		upgraded := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.Program != program })
+		c.awaitUpgradeGate(releasedUpgradeGate(c.t), wantOpen, nodes...)
+		c.awaitUpgradeGate(currentUpgradeGate(c.t), wantOpen, upgraded...)
 	}
+	await(true, c.nodes)
 	last := c.nodes[2]
 	last.shutDown(c.t)
-	for _, gate := range gates {
-		c.awaitUpgradeGate(gate, false, c.nodes[:2]...)
-	}
+	await(false, c.nodes[:2])
 	last.start(c.t, last.Program)
-	c.awaitUpgradeGate(gates[0], true, c.nodes...)
+	await(true, c.nodes)
 }
 
 // countCalls returns the number of calls that a user has made in #lobby.

@@ -160,11 +160,11 @@ func checkStatus(t *testing.T, d *demoCluster) {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)
 	}
 	checkJSONFields(t, "["+strings.TrimSpace(d.runAdmin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "degraded", "feature_level",
-		"held_back_by", "leader", "nodes", "nodes_healthy", "possible_feature_level", "quorum", "slow", "term")
+		"held_back_by", "leader", "nodes", "nodes_healthy", "possible_feature_level", "quorum", "safe_to_stop", "slow", "term")
 	assertMatches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
 		`NODE  VOTER  STATE +APPLIED  SESSIONS  SSH +RELEASE\n`+
 		`n1 +yes +(up|leader) +[\d,]+ +\d+  127\.0\.0\.1:\d+  \S.*\nn2 .*\nn3 .*\narchive \d+ messages?, [\d.]+ MB\ncluster id [0-9a-f]{16}\nfeature level \d+\n`+
-		`Safe to stop a node: yes\.\n$`)
+		`Safe to stop another node: yes\.\n$`)
 }
 
 // checkJSONFields checks that each object in a JSON array has exactly the wanted fields.

@@ -257,15 +257,22 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		return
 	}
 	m.file = file
-	maps.DeleteFunc(m.file, func(key id.Fingerprint, _ string) bool { // a removed key stays out
-		_, valid := m.State.Keys().Who(key)
-		return !valid
-	})
+	forgotKey := false // the sync has removed so many keys that a listed one fell out of the last limit.keys
+	for key := range file {
+		if was, _ := before.State.Keys().Key(key); was.Removed { // a removed key stays out
+			_, known := m.State.Keys().Key(key)
+			forgotKey = forgotKey || !known
+			delete(m.file, key)
+		}
+	}
 	m.checkStateMatchesTeamFile(t)
 	for name, was := range team {
 		if now, stays := m.teamNickOwners()[name]; stays && now != was {
 			t.Fatalf("%s was %s and is %s", name, was, now)
 		}
+	}
+	if forgotKey {
+		return
 	}
 	index := m.Index
 	if m.runAdmin(t, line, input).exit != got.exit || m.Index != index {

@@ -266,7 +266,7 @@ func TestNodeRemovalCanBeRepeatedAfterTimeout(t *testing.T) {
 		"NODE  VOTER  STATE    APPLIED  SESSIONS  SSH  RELEASE\n"+
 		"n1    yes    leader         0         0       -\n"+
 		"n2    yes    leaving        0         0       -\n"+
-		newestLevelLine+"Safe to stop a node: no, because n2 is about to lose its vote.\n", "")
+		newestLevelLine+"Safe to stop another node: no, because n2 is about to lose its vote.\n", "")
 	f.voteStillCounts = false
 	expectExactOutput(t, f.run(terminal, "node remove n2"), cli.Done, "", removedN2)
 }

@@ -178,7 +178,7 @@ func TestStatusShowsWhyOldDataAdmitsNoUsers(t *testing.T) {
 		f.status.Nodes[1].Reachable, f.status.Nodes[1].Knows = true, knows
 		want := fmt.Sprintf("feature level 3; the cluster converts its data by itself when all nodes know level %d\n", fsm.Oldest) +
 			"n1 admits no users yet: " + oldDataReason + "\n"
-		const answer = "Safe to stop a node: no, because the data on n1 is not up to date.\n"
+		const answer = "Safe to stop another node: no, because the data on n1 is not up to date.\n"
 		for line, end := range map[string]string{"status": want + answer, "status --check": want + answer, "node list": want} {
 			if got := f.run(noTerminal, line); got.exit != cli.Done || !strings.HasSuffix(got.out, end) || got.err != "" {
 				t.Errorf("%s: %+v", line, got)

@@ -18,7 +18,7 @@ import (
 	"moniker/sshfront"
 )
 
-const n1IsDownLine = "Safe to stop a node: no, because n1 is unreachable.\n"
+const n1IsDownLine = "Safe to stop another node: no, because n1 is unreachable.\n"
 
 func TestStatusOutput(t *testing.T) {
 	f, newest := newEmptyCluster(t), fmt.Sprint(fsm.Newest)
@@ -39,7 +39,7 @@ func TestStatusOutput(t *testing.T) {
 	expectExactOutput(t, f.run(narrowTerminal, "status -o json"), cli.Done, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
 		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
 		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
-		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true,"nodes_healthy":false}`+"\n", "")
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":`+newest+`,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":`+newest+`,"possible_feature_level":`+newest+`,"held_back_by":[],"slow":null,"degraded":true,"nodes_healthy":false,"safe_to_stop":false}`+"\n", "")
 }
 
 func TestStatusReportsBottleneckAndClockSkew(t *testing.T) {

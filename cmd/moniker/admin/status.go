@@ -38,9 +38,11 @@ type statusJSON struct {
 
 	// Degraded is true unless the nodes are healthy, and neither backups nor pushes fail.
 	Degraded bool `json:"degraded"`
-	// NodesHealthy is true if a node may be restarted: there is a quorum, logins are not suspended, the data is
-	// converted, and every voter serves, is not behind, and has disk space and a complete archive that it can write.
+	// NodesHealthy is true if there is a quorum, logins are not suspended, the data is converted, and every voter
+	// serves, is not behind, and has disk space and a complete archive that it can write.
 	NodesHealthy bool `json:"nodes_healthy"`
+	// SafeToStop is true if the nodes are healthy, and the chat would continue without any one of the other nodes.
+	SafeToStop bool `json:"safe_to_stop"`
 
 	RejectsMessages bool `json:"refuses_messages,omitempty"` // the queried node rejects new messages because disks are full
 	LoginsSuspended bool `json:"logins_suspended,omitempty"` // the cluster admits nobody after a restore or recovery
@@ -170,8 +172,11 @@ func (c *call) statusCommand() *cobra.Command {
 }
 
 func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool) error {
+	whyNot := whyNotToStop(s, suspended, fsm.Query(c.node.View, memberRoles))
 	if c.json {
-		return c.showJSON(statusToJSON(s, suspended))
+		out := statusToJSON(s, suspended)
+		out.SafeToStop = whyNot == ""
+		return c.showJSON(out)
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
@@ -181,7 +186,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool)
 	if suspended {
 		fmt.Fprintln(c.Stdout, suspensionNotice)
 	}
-	io.WriteString(c.Stdout, safeToStopLine(s, suspended, fsm.Query(c.node.View, memberRoles)))
+	io.WriteString(c.Stdout, safeToStopLine(s, whyNot))
 	if gone := lostVotersBlockingQuorum(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost permanently: moniker recover --help\n", strings.Join(gone, " and "))
 	}

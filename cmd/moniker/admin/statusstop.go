@@ -16,41 +16,50 @@ func memberRoles(s *fsm.State) map[id.Node]member.Role {
 	return roles
 }
 
-// safeToStopLine returns the status line that says whether any one node may be stopped now. It returns "" for a single
-// server.
-func safeToStopLine(s cluster.Status, suspended bool, roles map[id.Node]member.Role) string {
-	_, voters := s.Voters()
-	pending := describePendingVote(s, roles)
-	reason := ""
-	switch worst := conditionOf(s, suspended); {
-	case voters <= 1 && pending == "":
-		return ""
-	case worst == noQuorum:
-		reason = "there is no quorum"
-	case worst == dataUnconverted:
-		reason = "the data on " + s.Self + " is not up to date"
-	case worst == loginsSuspended:
-		reason = "logins are suspended"
-	case worst == votersDegraded:
-		reason = describeDegradedVoter(s.Degraded()[0])
-	case pending != "":
-		reason = pending
-	case voters == 2:
-		reason = "the chat stops without either voter, though both are healthy"
-	default:
-		return "Safe to stop a node: yes.\n"
+// whyNotToStop returns why no other node may be stopped now, or "" if any one of them may. The answer does not hold for
+// the node that gives it, because that node cannot tell whether the others reach each other.
+func whyNotToStop(s cluster.Status, suspended bool, roles map[id.Node]member.Role) string {
+	switch conditionOf(s, suspended) {
+	case noQuorum:
+		return "there is no quorum"
+	case dataUnconverted:
+		return "the data on " + s.Self + " is not up to date"
+	case loginsSuspended:
+		return "logins are suspended"
+	case votersDegraded:
+		return describeDegradedVoter(s.Degraded()[0])
 	}
-	return "Safe to stop a node: no, because " + reason + ".\n"
+	if unsettled := describeUnsettledVote(s, roles); unsettled != "" {
+		return unsettled
+	}
+	if _, voters := s.Voters(); voters < 3 {
+		return "the chat needs every voter, though all are healthy"
+	}
+	return ""
 }
 
-// describePendingVote names a node that is about to gain or lose its vote, or returns "" if there is none.
-func describePendingVote(s cluster.Status, roles map[id.Node]member.Role) string {
+// safeToStopLine returns the status line for a result of whyNotToStop. A single server has no such line.
+func safeToStopLine(s cluster.Status, whyNot string) string {
+	switch {
+	case len(s.Nodes) <= 1:
+		return ""
+	case whyNot != "":
+		return "Safe to stop another node: no, because " + whyNot + ".\n"
+	}
+	return "Safe to stop another node: yes.\n"
+}
+
+// describeUnsettledVote names a node that is about to gain or lose its vote, or that cannot be elected. It returns "" if
+// there is none.
+func describeUnsettledVote(s cluster.Status, roles map[id.Node]member.Role) string {
 	for _, n := range s.Nodes {
 		switch role, known := roles[n.ID]; {
 		case role == member.Voter && !n.Voter:
 			return n.Name + " is not a voter yet"
 		case known && role != member.Voter && n.Voter:
 			return n.Name + " is about to lose its vote"
+		case n.Voter && n.Stale:
+			return n.Name + " does not stand for election"
 		}
 	}
 	return ""

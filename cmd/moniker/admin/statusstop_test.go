@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -37,6 +39,9 @@ func TestStatusSaysWhetherNodeMayBeStopped(t *testing.T) {
 		"a fourth voter waits": {
 			func(f *fakeCluster) { addFourth(f, member.Voter, false) }, "no, because n4 is not a voter yet.", true,
 		},
+		"a voter cannot be elected": {
+			func(f *fakeCluster) { f.status.Nodes[1].Stale = true }, "no, because n2 does not stand for election.", true,
+		},
 		"a voter is demoted": {
 			func(f *fakeCluster) { addFourth(f, member.NonVoter, true) }, "no, because n4 is about to lose its vote.", true,
 		},
@@ -50,27 +55,26 @@ func TestStatusSaysWhetherNodeMayBeStopped(t *testing.T) {
 		},
 		"two healthy voters": {
 			func(f *fakeCluster) { f.status.Nodes = f.status.Nodes[:2] },
-			"no, because the chat stops without either voter, though both are healthy.", true,
+			"no, because the chat needs every voter, though all are healthy.", true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newEmptyCluster(t)
 			f.status.Nodes[0].Reachable = true
 			c.change(f)
-			_, answer, _ := strings.Cut(f.run(terminal, "status").out, "\nSafe to stop a node: ")
+			_, answer, _ := strings.Cut(f.run(terminal, "status").out, "\nSafe to stop another node: ")
 			if strings.TrimSpace(answer) != c.answer {
 				t.Errorf("the answer is %q, want %q", answer, c.answer)
 			}
-			if out := f.run(terminal, "status --json").out; strings.Contains(out, `"nodes_healthy":true`) != c.healthy {
-				t.Errorf("nodes_healthy is not %v: %s", c.healthy, out)
-			}
+			fields := fmt.Sprintf(`"nodes_healthy":%v,"safe_to_stop":%v`, c.healthy, c.answer == "yes.")
+			expectOutputContains(t, f.run(terminal, "status --json"), cli.Done, fields)
 		})
 	}
 }
 
 func TestNodeMayNotBeStoppedWhileLoginsAreSuspended(t *testing.T) {
-	const want = "Safe to stop a node: no, because logins are suspended.\n"
-	if got := safeToStopLine(newEmptyCluster(t).status, true, nil); got != want {
+	const want = "logins are suspended"
+	if got := whyNotToStop(newEmptyCluster(t).status, true, nil); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -52,7 +52,8 @@ An account continues unasked while its nickname and one working key stay. The
 command asks about a return or a rename. Only --confirm or --yes replaces all
 keys of an account. An account with an open question or a conflict gains
 nothing, and the exit status is 1. All other changes are made, including every
-removal.
+removal. The JSON lists such accounts as in_doubt, and the keys that are out for
+good as stays_out.
 
 Nothing is changed if the file cannot be parsed, if it has more keys than the
 setting limit.allowed, or if you answer no. A sync that locks out most members,

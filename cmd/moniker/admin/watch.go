@@ -42,8 +42,8 @@ left out if there are more than ` + render.Thousands(maxOwnersShown) + ` nicknam
 A nickname is held while its owner has a session. "attached" and "detached" mean
 that one session began or ended. After the last one, the nickname is in grace:
 for lease.grace, only its owner can claim it. TOKEN is the fencing token, which
-stays the same for as long as the owner keeps the nickname. A node is "down"
-when it stops, or when it has not renewed its lease for lease.ttl.
+stays the same while the nickname is held or in grace. A node is "down" when it
+stops, or when it has not renewed its lease for lease.ttl.
 
 Messages are not shown. With -o json there are only events, each an object with
 the fields time, index, event, nick, old, token, owner, node, session, setting,

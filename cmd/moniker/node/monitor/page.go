@@ -55,8 +55,8 @@ func statusPageViewFunc(n PageNode, now func() time.Duration) func() pageView {
 }
 
 func statusView(s cluster.Status) pageView {
-	v := pageView{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum}
-	v.Up, v.Voters = s.Voters()
+	v := pageView{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum, Up: s.VotersServing()}
+	_, v.Voters = s.Voters()
 	sessions := 0
 	for _, n := range s.Nodes {
 		row := pageNodeRow{Name: n.Name, State: n.State(), Up: n.Serves() && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}

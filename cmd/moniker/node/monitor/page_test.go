@@ -100,10 +100,10 @@ func TestStatusPageMarksLaggingNode(t *testing.T) {
 	}
 }
 
-func TestStatusPageCountsVoterThatWaitsForLeader(t *testing.T) {
+func TestStatusPageDoesNotCountVoterThatWaitsForLeader(t *testing.T) {
 	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, NotServing: "waiting"}}})
-	if v.Up != 1 || v.Nodes[0].Up {
-		t.Errorf("want 1 voter up, and its row marked as not serving: %+v", v)
+	if v.Up != 0 || v.Nodes[0].Up {
+		t.Errorf("want no serving voter, and its row marked as not serving: %+v", v)
 	}
 }
 

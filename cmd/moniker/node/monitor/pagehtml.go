@@ -28,7 +28,7 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 <h1>moniker, as {{.Self}} sees it</h1>
 <dl>
 <div><dt>leader</dt><dd>{{if .Leader}}{{.Leader}}{{else}}<span class="bad">none</span>{{end}}</dd></div>
-<div><dt>voters up</dt><dd{{if or (not .Quorum) (lt .Up .Voters)}} class="bad"{{end}}>{{.Up}} of {{.Voters}}</dd></div>
+<div><dt>voters serving</dt><dd{{if or (not .Quorum) (lt .Up .Voters)}} class="bad"{{end}}>{{.Up}} of {{.Voters}}</dd></div>
 <div><dt>users connected</dt><dd>{{.Sessions}}</dd></div>
 <div><dt>messages a second</dt><dd>{{.Lines}}</dd></div>
 </dl>
