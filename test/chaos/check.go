@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"moniker/sshfront/text/render"
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/report"
 	"moniker/test/chaos/verdict"
@@ -46,6 +47,18 @@ func exitStatus(run *record.Run, findings []report.Finding, inconclusive error) 
 		return exitInvalid
 	}
 	return exitOK
+}
+
+// describeVerdict returns the line that sums up a run with the given exit status and number of faults.
+func describeVerdict(exit, faults int) string {
+	run := "in a run with " + render.Plural(faults, "fault")
+	switch exit {
+	case exitOK:
+		return "PASSED: no invariant was broken " + run
+	case exitViolated:
+		return "FAILED: an invariant was broken " + run
+	}
+	return "NO VERDICT: no invariant was broken " + run + ", but the run has not checked all that it should"
 }
 
 // checkRecordedRun loads the record of an earlier run, checks it again and rewrites its report.

@@ -73,3 +73,11 @@ func TestEndOfRunShortensNoFault(t *testing.T) {
 		}
 	}
 }
+
+func TestVerdictLineAgreesWithExitStatus(t *testing.T) {
+	for exit, want := range map[int]string{exitOK: "PASSED: ", exitViolated: "FAILED: ", exitInvalid: "NO VERDICT: "} {
+		if got := describeVerdict(exit, 7); !strings.HasPrefix(got, want) || !strings.Contains(got, "7 faults") {
+			t.Errorf("describeVerdict(%d, 7) = %q, want %q and the number of faults", exit, got, want)
+		}
+	}
+}

@@ -335,6 +335,7 @@ func (h *harness) checkAndReport() (int, error) {
 	if inconclusive != nil {
 		h.log.print("this run is inconclusive: %v", inconclusive)
 	}
+	h.log.print("%s", describeVerdict(exit, len(h.run.Faults)))
 	h.log.print("report: %s", filepath.Join(h.out, "index.html"))
 	h.log.print("run it again: %s", h.command())
 	return exit, err

@@ -74,19 +74,6 @@ func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
 	return max(0, n.Until.Sub(st.Time()).Milliseconds())
 }
 
-// WhyNickStays returns why a nickname keeps its owner when its current state expires, or "" if it is freed then.
-func WhyNickStays(n lease.Status) string {
-	switch {
-	case n.Team:
-		return "team"
-	case n.Registered && n.State != lease.Reserved:
-		return "registered"
-	case n.State == lease.Held:
-		return "in use"
-	}
-	return ""
-}
-
 // WhoisOf returns the whois record of an owned nickname, limited to what the reader may see.
 func WhoisOf(st *fsm.State, n lease.Status, reader id.Identity) Whois {
 	p := Whois{
