@@ -11,6 +11,7 @@
 //	cli/cmdio           the standard streams, and inputs that may be a file
 //	cli/advertised      the SSH addresses that nodes advertise, and their names on a card
 //	cli/accesstext      the texts about who may log in
+//	cli/nicktext        the texts about whether a nickname expires
 //	cli/archivetext     the texts about the archive
 //
 // The directory node has what the process of `moniker serve` needs around its cluster.Node:

@@ -53,9 +53,9 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		}
 		checkJSONFields(t, d.runAdmin(t, "nick", "list", "--json").Out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
 		table := d.runAdmin(t, "nick", "list").Want(t, exitOK).Out
-		assertMatches(t, table, `^NAME +STATE  TOKEN  LEFT +KEY +SESSIONS\n`)
-		assertMatches(t, table, `(?m)^anna +held +\d+  in use +`+regexp.QuoteMeta(key[:15])+`  n2$`)
-		assertMatches(t, table, `(?m)^zoe +grace +\d+  ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
+		assertMatches(t, table, `^NAME +STATE  TOKEN  EXPIRES +KEY +SESSIONS\n`)
+		assertMatches(t, table, `(?m)^anna +held +\d+  no \(in use\) +`+regexp.QuoteMeta(key[:15])+`  n2$`)
+		assertMatches(t, table, `(?m)^zoe +grace +\d+  in ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
 	})
 	t.Run("nick show", func(t *testing.T) {
 		n := runAdminJSON[nickJSON](t, d, "nick", "show", "anna")

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/cli/nicktext"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -63,12 +64,20 @@ func (c *call) nickListCommand() *cobra.Command {
 	cmd := queryCommand("list", "list all nicknames", c.runNickList)
 	cmd.Long = `List all nicknames, with their owners' keys and the nodes of their sessions.
 
-LEFT is the time until the nickname is free, unless its owner returns. For a
+STATE is one of:
+
+  held        its owner has a session
+  grace       its owner has left, and only they can claim it for lease.grace
+  reserved    the grace period is over, but the nickname is registered
+
+TOKEN is the fencing token. Each claim of a free or reserved nickname raises it.
+
+EXPIRES is the time until the nickname is free, unless its owner returns. For a
 nickname that stays, it says why:
 
   in use      its owner has a session
   registered  it will be reserved for its owner, and only then counts down
-  team        it belongs to a member of the team, and does not expire
+  team        it belongs to a member of the team
 
 For up to lease.ttl after a node dies, its sessions are still listed.`
 	return cmd
@@ -91,7 +100,7 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 		{title: "NAME", cell: func(n nickJSON) string { return n.Nick }},
 		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
 		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
-		{title: "LEFT", cell: func(n nickJSON) string { return cmp.Or(n.whyItStays, formatTimeLeft(*n.Expires)) }},
+		{title: "EXPIRES", cell: func(n nickJSON) string { return nicktext.Expires(n.whyItStays, formatTimeLeft(*n.Expires)) }},
 		{title: "KEY", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
 		{title: "SESSIONS", cell: func(n nickJSON) string { return nullString(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
@@ -114,7 +123,7 @@ func (n nickJSON) nodes() []string {
 func nickToJSON(s *fsm.State, n lease.Status) nickJSON {
 	j := nickJSON{
 		Nick: n.Display, Owner: n.Owner, State: record.StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team, whyItStays: record.WhyNickStays(n),
+		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team, whyItStays: nicktext.WhyItStays(n),
 	}
 	for _, sid := range n.Live {
 		row, _ := s.Lease().Session(sid)

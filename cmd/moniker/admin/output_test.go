@@ -174,13 +174,13 @@ func TestStrictStatusReportsADegradedCluster(t *testing.T) {
 func TestNickListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(terminal, "nick list"), cli.Done, ""+
-		"NAME     STATE  TOKEN  LEFT       KEY              SESSIONS\n"+
-		"alice    held       2  in use     SHA256:JKd708Me  n2\n"+
-		"mallory  grace      1  9 min 8 s  SHA256:wKSXdhsX  -\n", "")
+		"NAME     STATE  TOKEN  EXPIRES       KEY              SESSIONS\n"+
+		"alice    held       2  no (in use)   SHA256:JKd708Me  n2\n"+
+		"mallory  grace      1  in 9 min 8 s  SHA256:wKSXdhsX  -\n", "")
 	expectExactOutput(t, f.run(narrowTerminal, "nick list"), cli.Done, ""+
-		"NAME     STATE  TOKEN  LEFT\n"+
-		"alice    held       2  in use\n"+
-		"mallory  grace      1  9 min 8 s\n", "")
+		"NAME     STATE  TOKEN  EXPIRES\n"+
+		"alice    held       2  no (in use)\n"+
+		"mallory  grace      1  in 9 min 8 s\n", "")
 	expectExactOutput(t, f.run(narrowTerminal, "nick list --json"), cli.Done,
 		`[{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]},`+
 			`{"nick":"mallory","owner":"SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw","state":"grace","registered":false,"token":"1","expires_in_ms":548800,"sessions":[]}]`+"\n", "")
@@ -377,7 +377,7 @@ func TestListOfNicksIsTruncatedToTerminalWidth(t *testing.T) {
 func TestEmptyListHasOnlyHeader(t *testing.T) {
 	f := newEmptyCluster(t)
 	for line, want := range map[string]string{
-		"nick list":     "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n",
+		"nick list":     "NAME  STATE  TOKEN  EXPIRES  KEY  SESSIONS\n",
 		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
 		"operator list": "KEY  NOTE  SINCE (UTC)  BY  NAME\n",
 	} {

@@ -11,11 +11,11 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli/archivetext"
+	"moniker/cmd/moniker/cli/nicktext"
 	"moniker/cmd/moniker/node/frontadapter"
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat/record"
 	"moniker/sshfront/text/fsmtime"
 	"moniker/sshfront/text/render"
 )
@@ -111,7 +111,7 @@ func listActiveNicks(n PageNode) (names []pageNickRow, more bool) {
 
 func nickRow(s *fsm.State, n lease.Status) pageNickRow {
 	left := fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second)
-	row := pageNickRow{Name: n.Display, State: "held", Left: cmp.Or(record.WhyNickStays(n), left.String())}
+	row := pageNickRow{Name: n.Display, State: "held", Left: nicktext.Expires(nicktext.WhyItStays(n), left.String())}
 	if n.State == lease.Grace {
 		row.State = "in grace"
 	}

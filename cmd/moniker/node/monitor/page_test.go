@@ -74,14 +74,14 @@ func TestStatusPageShowsNicksOnlyIfEnabled(t *testing.T) {
 	}
 	n.apply(t, testIncarnation, fsm.SetSetting{Name: setting.PageNames, Value: 1})
 	v = getView()
-	if want := (pageNickRow{Name: "alice", State: "held", Nodes: "n1", Left: "in use"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
+	if want := (pageNickRow{Name: "alice", State: "held", Nodes: "n1", Left: "no (in use)"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
 		t.Errorf("names are %+v, want %+v", v.Names, want)
 	}
 	if all := fmt.Sprintf("%+v", v); strings.Contains(all, "192.0.2.7") || strings.Contains(all, "SHA256") {
 		t.Errorf("the page has an address or a key: %s", all)
 	}
 	n.apply(t, testIncarnation, fsm.Detach{Session: id.Session{Incarnation: testIncarnation, Number: 1}})
-	if want := (pageNickRow{Name: "alice", State: "in grace", Left: "10m0s"}); !slices.Equal(getView().Names, []pageNickRow{want}) {
+	if want := (pageNickRow{Name: "alice", State: "in grace", Left: "in 10m0s"}); !slices.Equal(getView().Names, []pageNickRow{want}) {
 		t.Errorf("after the session, names are %+v, want %+v", getView().Names, want)
 	}
 	for i := range uint64(maxNicksShown) {

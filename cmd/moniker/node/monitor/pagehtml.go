@@ -41,7 +41,7 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 <h2>Nicknames</h2>
 {{if .NamesHidden}}<p>Nicknames are private. An operator can show them here to every visitor of this page: <code>moniker admin setting set page.names 1</code></p>
 {{else}}<table>
-<tr><th>nickname</th><th>state</th><th>node</th><th class="number">time left</th></tr>
+<tr><th>nickname</th><th>state</th><th>node</th><th class="number">expires</th></tr>
 {{range .Names}}<tr><td>{{.Name}}</td><td>{{.State}}</td><td>{{.Nodes}}</td><td class="number">{{.Left}}</td></tr>
 {{end}}</table>
 {{if .More}}<p>There are more nicknames. To list all: <code>moniker admin nick list</code></p>
