@@ -24,7 +24,7 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 	d := sharedDemo(t)
 	output := strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n")
 	quoted := regexp.QuoteMeta(d.dir)
-	lines := []string{`Three nodes on this machine, ready in \d+\.\d s\. Run each command below in another terminal\.`}
+	lines := []string{`Three nodes, ready in \d+\.\d s\. Run each command below in another terminal\.`}
 	for i, n := range nodeNames() {
 		lines = append(lines, fmt.Sprintf(`  %s   127\.0\.0\.1:%d   pid (\d+)(   leader)?`, n, d.port+i))
 	}
@@ -37,7 +37,8 @@ func TestDemoStartsThreeNodes(t *testing.T) {
 		`       She moves to another node, and keeps her nickname and her draft\.`,
 		`       To restart n1: `+moniker+` serve --dir `+quoted+`/n1`,
 		`Look   `+moniker+` admin --dir `+quoted+` nick list`,
-		`Keys   alice and bob use the demo's keys\. .*`,
+		`Keys   alice and bob use the demo's keys\.`,
+		`       Any other nickname uses your own key, .*`,
 		`Stop   Press Ctrl-C\. Nicknames and messages are kept for the next run\.`,
 		`Data   `+quoted+` \(new\)`,
 		`Check  (SHA256:\S+)  host key of all three`)

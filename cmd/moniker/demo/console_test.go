@@ -225,7 +225,7 @@ func TestRemovedNodeIsNotRestarted(t *testing.T) {
 	s.waitExit()
 
 	s = startInPTY(t, "moniker", "xterm", command...)
-	s.expect(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes on this machine`)
+	s.expect(`n1 was removed from the cluster and is not started again\.\r\nTwo nodes, ready in`)
 	s.expect(`type kill 2 here\.`)
 	s.expect(`n2( leader)?, n3( leader)?> `)
 	s.sendKeys("kill 1\r")

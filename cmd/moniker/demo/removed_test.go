@@ -31,7 +31,7 @@ func TestStartupSkipsRemovedNodes(t *testing.T) {
 		}
 		return out.String()
 	}
-	if got := start(); !strings.Contains(got, "Three nodes on this machine") || strings.Contains(got, "removed") {
+	if got := start(); !strings.Contains(got, "Three nodes, ready in") || strings.Contains(got, "removed") {
 		t.Fatalf("at first\n%s", got)
 	}
 	simulateRemoval := func(n string) {
@@ -43,7 +43,7 @@ func TestStartupSkipsRemovedNodes(t *testing.T) {
 	simulateRemoval("n1")
 	for _, when := range []string{"when it says so", "and ever after"} {
 		got := start()
-		if !strings.Contains(got, "n1 was removed from the cluster and is not started again.\nTwo nodes on this machine") ||
+		if !strings.Contains(got, "n1 was removed from the cluster and is not started again.\nTwo nodes, ready in") ||
 			strings.Contains(got, "  n1   ") || !strings.Contains(got, "host key of both") {
 			t.Errorf("%s\n%s", when, got)
 		}

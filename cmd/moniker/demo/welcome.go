@@ -108,7 +108,7 @@ func (s welcomeScreen) String() string {
 	section := func(label string, lines ...string) {
 		fmt.Fprintf(&out, "%-7s%s\n", label, strings.Join(lines, "\n       "))
 	}
-	fmt.Fprintf(&out, "%s on this machine, ready in %.1f s. Run each command below in another terminal.\n", s.nodeCountText(), s.took.Seconds())
+	fmt.Fprintf(&out, "%s, ready in %.1f s. Run each command below in another terminal.\n", s.nodeCountText(), s.took.Seconds())
 	for _, n := range s.nodes {
 		role := ""
 		if n.leader {
@@ -123,7 +123,7 @@ func (s welcomeScreen) String() string {
 	section("Break", s.faultHint(aliceNode)...)
 	section("Look", "moniker admin nick list")
 	if s.hasUserKeys {
-		section("Keys", "alice and bob use the demo's keys. For a new nickname, use your own, which is an operator's.")
+		section("Keys", "alice and bob use the demo's keys.", "Any other nickname uses your own key, which is an operator's.")
 	}
 	section("Stop", "Press Ctrl-C. Nicknames and messages are kept for the next run.")
 	section("Data", cli.Path(s.dir)+" "+s.dataSummary())

@@ -25,7 +25,7 @@ func TestWelcomeScreenUnderGoRunKillsAlicesNodeEvenIfAnotherLeads(t *testing.T) 
 	v.isNew, v.hasPrompt = false, true
 	v.nodes[0].leader, v.nodes[1].leader = false, true
 	screen := userShell{program: "go run ./cmd/moniker"}.adapt(v.String())
-	checkTextEqual(t, screen, `Three nodes on this machine, ready in 1.4 s. Run each command below in another terminal.
+	checkTextEqual(t, screen, `Three nodes, ready in 1.4 s. Run each command below in another terminal.
   n1   127.0.0.1:2201   pid 48211
   n2   127.0.0.1:2202   pid 48212   leader
   n3   127.0.0.1:2203   pid 48213
@@ -36,7 +36,8 @@ Break  Type half a line as alice, and then type kill 1 here.
        She moves to another node, and keeps her nickname and her draft.
        Type start 1 to restart n1, or help for other faults.
 Look   go run ./cmd/moniker admin nick list
-Keys   alice and bob use the demo's keys. For a new nickname, use your own, which is an operator's.
+Keys   alice and bob use the demo's keys.
+       Any other nickname uses your own key, which is an operator's.
 Stop   Press Ctrl-C. Nicknames and messages are kept for the next run.
 Data   ./moniker-demo (4 nicknames, 212 messages, since Tue 10:31)
 Check  SHA256:R0CuY0ewFywBJUy1W65ay1GZ9ERuf21kPUAYWz9HUUU  host key of all three
@@ -52,7 +53,7 @@ func TestWelcomeScreenWithoutPromptHasShellCommandsForFaults(t *testing.T) {
 	v := sampleWelcomeScreen()
 	v.hasUserKeys, v.nodes, v.dir = false, v.nodes[:1], "my demo"
 	shell := userShell{program: "./moniker", dirOption: adminDirOption(v.dir)}
-	checkTextEqual(t, shell.adapt(v.String()), `One node on this machine, ready in 1.4 s. Run each command below in another terminal.
+	checkTextEqual(t, shell.adapt(v.String()), `One node, ready in 1.4 s. Run each command below in another terminal.
   n1   127.0.0.1:2201   pid 48211   leader
 Talk   ./moniker chat -F 'my demo/ssh_config' alice@n1
        ssh -F 'my demo/ssh_config' bob@n1
