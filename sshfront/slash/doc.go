@@ -49,7 +49,7 @@
 //  1. Run .ci/run update once, and review the diff. It adds the command to the manual's tables and the golden files,
 //     and its texts to the Chinese catalog. You may leave those texts untranslated, as package lang explains.
 //  2. Run go test -short ./sshfront/slash ./sshfront/text/lang. TestComplete lists the commands that begin with /n and
-//     /wh, so add such a name there.
+//     /wh, so add such a name there. The pull request runs the two long tests.
 //  3. Add a line under "Features" in docs/CHANGELOG.md.
 //
 // # Commands that do more than answer

@@ -283,7 +283,7 @@ func TestCommandsMentionedInReadmeAreTested(t *testing.T) {
 	for _, command := range shown {
 		kind, name := classifyCommand(command)
 		steps := map[string]func() []commandStep{"chat": chatSteps, "demo": demoSteps}[kind]
-		if steps == nil || name == "/readyz" || name == "/healthz" { // These are HTTP paths, not slash commands.
+		if steps == nil || slices.Contains([]string{"/readyz", "/healthz", "/backups"}, name) { // These are paths, not slash commands.
 			continue
 		}
 		found[kind]++

@@ -56,6 +56,7 @@ func TestReadmeDemoDoesWhatItsPictureShows(t *testing.T) {
 		user.assertMessageOnce("bob", "are you ready")
 		user.assertMessageOnce("bob", "your node is dead")
 	}
+	bob.runStep(commandStep{mustFindInOutput(t, readme, `/nick \w+`), "belongs to another key"})
 	for row := range strings.Lines(mustFindInOutput(t, readme, "TIME \\(UTC\\)[^`]+")) {
 		watch.waitForMatch(0, watchRowPattern(row), waitTimeout)
 	}
