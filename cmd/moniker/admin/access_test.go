@@ -260,8 +260,10 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	forgotKey := false // the sync has removed so many keys that a listed one fell out of the last limit.keys
 	for key := range file {
 		if was, _ := before.State.Keys().Key(key); was.Removed { // a removed key stays out
-			_, known := m.State.Keys().Key(key)
-			forgotKey = forgotKey || !known
+			if _, known := m.State.Keys().Key(key); !known {
+				m.checkRemovedKeysAreAtLimit(t, was.Who)
+				forgotKey = true
+			}
 			delete(m.file, key)
 		}
 	}
@@ -277,6 +279,19 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 	index := m.Index
 	if m.runAdmin(t, line, input).exit != got.exit || m.Index != index {
 		t.Fatal("the second run has another exit status, or has changed something")
+	}
+}
+
+// checkRemovedKeysAreAtLimit checks that the state remembers as many removed keys of a user as it may.
+func (m *accessModel) checkRemovedKeysAreAtLimit(t *rapid.T, who id.Identity) {
+	var remembered int64
+	for _, key := range m.keys {
+		if k, _ := m.State.Keys().Key(key); k.Removed && k.Who == who {
+			remembered++
+		}
+	}
+	if remembered < m.State.Settings().Get(setting.LimitKeys) {
+		t.Fatalf("a removed key of %s was forgotten, although only %d are remembered", who, remembered)
 	}
 }
 

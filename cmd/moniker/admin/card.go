@@ -126,7 +126,7 @@ func (card cardJSON) text() string {
 	if card.Next != "" {
 		fingerprints += "\n# and later " + string(card.Next)
 	}
-	return fmt.Sprintf(`# Put only this first block at the top of ~/.ssh/config, and delete any earlier card of this chat.
+	return fmt.Sprintf(`# Put the lines down to "Host *" at the top of ~/.ssh/config, and delete any earlier card of this chat.
 # Use these host names in your jobs, because a machine's own name leads to its shell.
 # Add them to your other Host blocks for this chat, such as one with a ProxyJump.
 %s

@@ -65,7 +65,7 @@ func TestCardHasBothHostKeysAndNeedsNoQuorum(t *testing.T) {
 	}
 	_, current, _ := strings.Cut(keys.KnownHosts[0], " ")
 	_, next, _ := strings.Cut(keys.KnownHosts[2], " ")
-	want := fmt.Sprintf(`# Put only this first block at the top of ~/.ssh/config, and delete any earlier card of this chat.
+	want := fmt.Sprintf(`# Put the lines down to "Host *" at the top of ~/.ssh/config, and delete any earlier card of this chat.
 # Use these host names in your jobs, because a machine's own name leads to its shell.
 # Add them to your other Host blocks for this chat, such as one with a ProxyJump.
 Host moniker-chat1

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"slices"
+
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -17,7 +19,8 @@ func memberRoles(s *fsm.State) map[id.Node]member.Role {
 }
 
 // whyNotToStop returns why no other node may be stopped now, or "" if any one of them may. The answer does not hold for
-// the node that gives it, because that node cannot tell whether the others reach each other.
+// the node that gives it, because that node cannot tell whether the others reach each other. It knows only that it can
+// lead them, and so it must be a voter.
 func whyNotToStop(s cluster.Status, suspended bool, roles map[id.Node]member.Role) string {
 	switch conditionOf(s, suspended) {
 	case noQuorum:
@@ -31,6 +34,9 @@ func whyNotToStop(s cluster.Status, suspended bool, roles map[id.Node]member.Rol
 	}
 	if unsettled := describeUnsettledVote(s, roles); unsettled != "" {
 		return unsettled
+	}
+	if slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.Name == s.Self && !n.Voter }) {
+		return "only a voter can tell, and " + s.Self + " is none"
 	}
 	if _, voters := s.Voters(); voters < 3 {
 		return "the chat needs every voter, though all are healthy"

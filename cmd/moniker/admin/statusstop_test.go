@@ -42,6 +42,13 @@ func TestStatusSaysWhetherNodeMayBeStopped(t *testing.T) {
 		"a voter cannot be elected": {
 			func(f *fakeCluster) { f.status.Nodes[1].Stale = true }, "no, because n2 does not stand for election.", true,
 		},
+		"a non-voter is asked": {
+			func(f *fakeCluster) {
+				addFourth(f, member.NonVoter, false)
+				f.status.Self = "n4"
+			},
+			"no, because only a voter can tell, and n4 is none.", true,
+		},
 		"a voter is demoted": {
 			func(f *fakeCluster) { addFourth(f, member.NonVoter, true) }, "no, because n4 is about to lose its vote.", true,
 		},

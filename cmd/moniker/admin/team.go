@@ -43,17 +43,19 @@ that can admit nobody, such as a DSA key, is skipped with a warning. The exit
 status is then 1 if its user has no other line or loses a key.
 
 Afterwards only the keys in the file log in, and only members are operators.
-A key that is deleted while its user keeps another is out for good, with its
-certificates, unless you run "key add". The exit status is 1 while the file
-lists such a key. A user who is deleted keeps their messages. A user who is
-named without a usable key keeps their keys, except after a restore or recovery.
+A key that is deleted while its user keeps another stays out, with its
+certificates, unless you run "key add". That holds for as many of a user's last
+deleted keys as the setting limit.keys says. The exit status is 1 while the file
+lists such a key, so delete its line. A user who is deleted keeps their
+messages. A user who is named without a usable key keeps their keys, except
+after a restore or recovery.
 
 An account continues unasked while its nickname and one working key stay. The
 command asks about a return or a rename. Only --confirm or --yes replaces all
 keys of an account. An account with an open question or a conflict gains
 nothing, and the exit status is 1. All other changes are made, including every
-removal. The JSON lists such accounts as in_doubt, and the keys that are out for
-good as stays_out.
+removal. The JSON lists such accounts as in_doubt, and the keys that stay out as
+stays_out.
 
 Nothing is changed if the file cannot be parsed, if it has more keys than the
 setting limit.allowed, or if you answer no. A sync that locks out most members,
