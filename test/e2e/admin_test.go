@@ -53,7 +53,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 		}
 		checkJSONFields(t, d.runAdmin(t, "nick", "list", "--json").Out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
 		table := d.runAdmin(t, "nick", "list").Want(t, exitOK).Out
-		assertMatches(t, table, `^NAME +STATE  TOKEN  EXPIRES +KEY +SESSIONS\n`)
+		assertMatches(t, table, `^NAME +STATE  TOKEN  EXPIRES +OWNER +SESSIONS\n`)
 		assertMatches(t, table, `(?m)^anna +held +\d+  no \(in use\) +`+regexp.QuoteMeta(key[:15])+`  n2$`)
 		assertMatches(t, table, `(?m)^zoe +grace +\d+  in ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
 	})
@@ -64,7 +64,7 @@ func TestAdminCommandsReturnExpectedOutputAndExitStatus(t *testing.T) {
 			t.Errorf("the nickname is %+v, want anna held on n2, unregistered, and expiring within 10 s", n)
 		}
 		out := d.runAdmin(t, "nick", "show", "anna").Want(t, exitOK).Out
-		assertMatches(t, out, `^anna +held, fencing token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
+		assertMatches(t, out, `^anna +held, fencing token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nowner +`+regexp.QuoteMeta(key)+
 			`\nsession +`+n.Sessions[0].ID+` on n2 since `+timeOfDay+` UTC\n$`)
 		d.runAdmin(t, "nick", "show", "ANNA").Want(t, exitOK, "anna ")
 		d.runAdmin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused,

@@ -122,10 +122,11 @@ func runConversation(ctx context.Context, program, dir string) ([]byte, error) {
 			}
 		}
 	}
+	chat := capture(chatTitle, alice.Screen) // now, because the notice of the reconnection does not stay
 	if err := awaitText(ctx, watch, "node lease over"); err != nil {
 		return nil, err
 	}
-	return drawSVG(capture(chatTitle, alice.Screen), capture(watchTitle, watch.Screen)), nil
+	return drawSVG(chat, capture(watchTitle, watch.Screen)), nil
 }
 
 // awaitText waits until the text is on the terminal's screen.

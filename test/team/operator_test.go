@@ -11,7 +11,7 @@ var (
 	printedKeyAdd      = regexp.MustCompile(`moniker admin (key add \S+ SHA256:[\w+/]+)`)
 	printedOperatorAdd = regexp.MustCompile(`(?m)moniker admin (operator add .*)$`)
 	printedConsent     = regexp.MustCompile(`--confirm (\w+)`)
-	printedDoubt       = regexp.MustCompile(`(\w+) is in doubt, because`)
+	printedDoubt       = regexp.MustCompile(`(\w+) is on hold, because`)
 	printedRefusal     = regexp.MustCompile(`(?i)nothing was changed`)
 	printedWord        = regexp.MustCompile(`(\w+)`)
 )

@@ -242,7 +242,7 @@ func (m *accessModel) editAndSyncTeam(t *rapid.T, file map[id.Fingerprint]string
 		if !rapid.Bool().Draw(t, "repeat") {
 			return
 		}
-		hadDoubts := strings.Contains(got.err, "in doubt") || strings.Contains(got.err, "was not changed")
+		hadDoubts := strings.Contains(got.err, "on hold") || strings.Contains(got.err, "was not changed")
 		before = m.cloneLog(t)
 		got = m.runAdmin(t, line, input)
 		if strings.Contains(got.err, "nothing was changed, because this file would") && hadDoubts {

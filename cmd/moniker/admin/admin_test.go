@@ -40,7 +40,7 @@ func TestReadNeedsLeader(t *testing.T) {
 func TestStaleReadWorksWithoutMajority(t *testing.T) {
 	f := newEmptyCluster(t)
 	f.readErr = cluster.ErrNoLeader
-	expectExactOutput(t, f.run(terminal, "nick list --stale"), cli.Done, "NAME  STATE  TOKEN  EXPIRES  KEY  SESSIONS\n", "n1's own copy, up to 41 s old\n")
+	expectExactOutput(t, f.run(terminal, "nick list --stale"), cli.Done, "NAME  STATE  TOKEN  EXPIRES  OWNER  SESSIONS\n", "n1's own copy, up to 41 s old\n")
 	expectExactOutput(t, f.run(terminal, "--stale node promote n2"), cli.Usage, "", "moniker: --stale is for commands that only read.\n  Leave --stale out.\n")
 }
 

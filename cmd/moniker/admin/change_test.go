@@ -132,7 +132,7 @@ func TestNickHistoryListsOwnershipChanges(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	lines := strings.Split(strings.TrimSpace(got.out), "\n")
-	if len(lines) < 5 || strings.Join(strings.Fields(lines[0]), " ") != "TIME (UTC) EVENT TOKEN KEY NODE WHY" {
+	if len(lines) < 5 || strings.Join(strings.Fields(lines[0]), " ") != "TIME (UTC) EVENT TOKEN OWNER NODE WHY" {
 		t.Fatalf("\n%s", got.out)
 	}
 	for i, want := range []string{"registered", "detached", "freed"} {
@@ -141,7 +141,7 @@ func TestNickHistoryListsOwnershipChanges(t *testing.T) {
 			t.Errorf("%d is %q, want %s", i, line, want)
 		}
 	}
-	expectExactOutput(t, f.run(terminal, "nick history nobody"), cli.Done, "TIME (UTC)  EVENT  TOKEN  KEY  NODE  WHY\n", "")
+	expectExactOutput(t, f.run(terminal, "nick history nobody"), cli.Done, "TIME (UTC)  EVENT  TOKEN  OWNER  NODE  WHY\n", "")
 	expectExactOutput(t, f.run(terminal, "nick history nobody --json"), cli.Done, "[]\n", "")
 }
 

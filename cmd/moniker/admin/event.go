@@ -260,7 +260,7 @@ func newWatchLayout(width, token, node int) watchLayout {
 		{title: "EVENT", width: len("attached"), cell: func(r watchRow) string { return r.event }},
 		{title: "NAME", width: 8, cell: func(r watchRow) string { return r.name.orDash() }},
 		{title: "TOKEN", width: token, right: true, cell: func(r watchRow) string { return r.token.orDash() }},
-		{title: "KEY", width: len("SHA256:") + 8, cell: func(r watchRow) string { return nullString(shortKey(r.key)).orDash() }},
+		{title: "OWNER", width: len("SHA256:") + 8, cell: func(r watchRow) string { return nullString(shortKey(r.key)).orDash() }},
 		{title: "NODE", width: node, cell: func(r watchRow) string { return r.node.orDash() }},
 		{title: "WHY", cell: func(r watchRow) string { return r.details.orDash() }},
 	}}

@@ -62,7 +62,10 @@ func (c *call) nickCommand() *cobra.Command {
 
 func (c *call) nickListCommand() *cobra.Command {
 	cmd := queryCommand("list", "list all nicknames", c.runNickList)
-	cmd.Long = `List all nicknames, with their owners' keys and the nodes of their sessions.
+	cmd.Long = `List all nicknames, with their owners and the nodes of their sessions.
+
+OWNER is an account. It is named after its first key, even if that key has been
+removed since. "key list NAME" shows the keys that log in.
 
 STATE is one of:
 
@@ -101,7 +104,7 @@ func (c *call) runNickList(cmd *cobra.Command, _ []string) error {
 		{title: "STATE", cell: func(n nickJSON) string { return n.State }},
 		{title: "TOKEN", right: true, cell: func(n nickJSON) string { return n.Token }},
 		{title: "EXPIRES", cell: func(n nickJSON) string { return nicktext.Expires(n.whyItStays, formatTimeLeft(*n.Expires)) }},
-		{title: "KEY", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
+		{title: "OWNER", cell: func(n nickJSON) string { return shortKey(n.Owner) }},
 		{title: "SESSIONS", cell: func(n nickJSON) string { return nullString(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
 }
@@ -171,7 +174,7 @@ func describeNick(n nickJSON, grace id.Duration, now timestamp) string {
 		future = "a nickname of the team does not expire"
 	}
 	out := padLabel(n.Nick) + fmt.Sprintf("%s, fencing token %s; %s\n", n.State, n.Token, future)
-	out += padLabel("key") + string(n.Owner) + "\n"
+	out += padLabel("owner") + string(n.Owner) + "\n"
 	for _, s := range n.Sessions {
 		out += padLabel("session") + fmt.Sprintf("%s on %s since %s UTC\n", s.ID, s.Node, s.Since.format(now))
 	}
@@ -206,7 +209,7 @@ func (c *call) runNickHistory(cmd *cobra.Command, args []string) error {
 		{title: "TIME (UTC)", cell: func(e eventJSON) string { return e.Time.format(now) }},
 		{title: "EVENT", cell: func(e eventJSON) string { return e.Event }},
 		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},
-		{title: "KEY", cell: func(e eventJSON) string { return shortKey(e.Owner) }},
+		{title: "OWNER", cell: func(e eventJSON) string { return shortKey(e.Owner) }},
 		{title: "NODE", cell: func(e eventJSON) string { return e.Node.orDash() }},
 		{title: "WHY", cell: func(e eventJSON) string { return e.causeCell().orDash() }},
 	})

@@ -174,7 +174,7 @@ func TestStrictStatusReportsADegradedCluster(t *testing.T) {
 func TestNickListOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(terminal, "nick list"), cli.Done, ""+
-		"NAME     STATE  TOKEN  EXPIRES       KEY              SESSIONS\n"+
+		"NAME     STATE  TOKEN  EXPIRES       OWNER            SESSIONS\n"+
 		"alice    held       2  no (in use)   SHA256:JKd708Me  n2\n"+
 		"mallory  grace      1  in 9 min 8 s  SHA256:wKSXdhsX  -\n", "")
 	expectExactOutput(t, f.run(narrowTerminal, "nick list"), cli.Done, ""+
@@ -190,11 +190,11 @@ func TestNickDetailsOutput(t *testing.T) {
 	f := newPopulatedCluster(t)
 	expectExactOutput(t, f.run(terminal, "nick show ALICE"), cli.Done, ""+
 		"alice     held, fencing token 2; 8.8 s left, then 10 min of grace\n"+
-		"key       SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg\n"+
+		"owner     SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg\n"+
 		"session   n2-4fc1 on n2 since 10:52:07 UTC\n", "")
 	expectExactOutput(t, f.run(terminal, "nick show mallory"), cli.Done, ""+
 		"mallory   grace, fencing token 1; 9 min 8 s left, then free\n"+
-		"key       SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw\n", "")
+		"owner     SHA256:wKSXdhsXU3ntYzl8yYBUZVn6qEypyx7edzEXwxUItqw\n", "")
 	expectExactOutput(t, f.run(terminal, "nick show alice --json"), cli.Done,
 		`{"nick":"alice","owner":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","state":"held","registered":false,"token":"2","expires_in_ms":8800,"sessions":[{"id":"n2-4fc1","node":"n2","since":"2026-01-06T10:52:07Z"}]}`+"\n", "")
 	expectExactOutput(t, f.run(terminal, "nick show bob"), cli.Failed, "", "moniker: no user has the nickname bob.\n  To list all nicknames: moniker admin nick list\n")
@@ -377,7 +377,7 @@ func TestListOfNicksIsTruncatedToTerminalWidth(t *testing.T) {
 func TestEmptyListHasOnlyHeader(t *testing.T) {
 	f := newEmptyCluster(t)
 	for line, want := range map[string]string{
-		"nick list":     "NAME  STATE  TOKEN  EXPIRES  KEY  SESSIONS\n",
+		"nick list":     "NAME  STATE  TOKEN  EXPIRES  OWNER  SESSIONS\n",
 		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
 		"operator list": "KEY  NOTE  SINCE (UTC)  BY  NAME\n",
 	} {

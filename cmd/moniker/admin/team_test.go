@@ -176,7 +176,7 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		"new keys would get the account of mallory": {"mallory new", mallory},
 		"new keys would get the account of ben":     {"ben new", keyFingerprint("desk").Own()},
 		"new keys would get the account of ann":     {"ann new", keyFingerprint("lost").Own()},
-		"ben is locked out, and would get":          {"ben desk", keyFingerprint("desk").Own()},
+		"ben would return, and get":          {"ben desk", keyFingerprint("desk").Own()},
 		"of ben would get the nickname cat":         {"cat desk", keyFingerprint("desk").Own()},
 		"of ann would get the nickname anna":        {"anna phone", keyFingerprint("lost").Own()},
 	} {
@@ -334,13 +334,13 @@ func TestTeamSyncNamesAccountsInDoubtWithWorkingAdvice(t *testing.T) {
 		f, r := newTeamAfterDepartures(t), teamRequest("", teamFile("cy laptop", "zed zed"))
 		r.Width = width
 		expectExactOutput(t, f.runRequest(r), cli.Failed, "CHANGE  NAME  KEY  NOTE\nleft    eve   -    -\n", ""+
-			"moniker: cy was not changed, because cy is locked out, and would get the account back, with its rooms and direct messages.\n"+
+			"moniker: cy was not changed, because cy would return, and get the account back, with its rooms and direct messages.\n"+
 			"  If a key was lost, replace or delete its line first. If the user was erased, delete their lines.\n"+
 			"  To agree, repeat the command with: --confirm cy\n")
 	}
 	f := newTeamAfterDepartures(t)
 	got := f.syncTeam("--json", "cy laptop", "dee phone", "zed zed")
-	expectOutputContains(t, got, cli.Failed, `"in_doubt":[{"nick":"cy","reason":"cy is locked out`, `"confirmable":true},{"nick":"dee"`, "2 accounts are in doubt: cy, dee.")
+	expectOutputContains(t, got, cli.Failed, `"in_doubt":[{"nick":"cy","reason":"cy would return`, `"confirmable":true},{"nick":"dee"`, "2 accounts are on hold: cy, dee.")
 	_, advised, _ := strings.Cut(got.err, "the command with: ")
 	expectOutputContains(t, f.syncTeam(advised, "cy laptop", "dee phone", "zed zed"), cli.Done, "The team has 3 users")
 	if got := f.lastAuditedCommand(); !strings.HasPrefix(got, "team sync - --confirm cy,dee < 4 changes") {

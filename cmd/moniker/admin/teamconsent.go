@@ -104,7 +104,7 @@ func describeLockout(l team.Lockout) string {
 
 func describeDoubts(doubts []team.Doubt) (lines []string) {
 	for _, d := range doubts {
-		lines = append(lines, strings.TrimSpace(d.Nick+" is in doubt, because "+d.Reason+".\n"+d.Advice))
+		lines = append(lines, strings.TrimSpace(d.Nick+" is on hold, because "+d.Reason+".\n"+d.Advice))
 	}
 	return lines
 }

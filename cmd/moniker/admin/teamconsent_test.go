@@ -22,10 +22,10 @@ func TestSyncThatLocksOutMostMembersNeedsConsent(t *testing.T) {
 	f := newTeamOfThree(t)
 	expectExactOutput(t, f.syncTeam("", "ann ann", "ben new", "vera vera"), cli.Failed, "", ""+
 		"moniker: nothing was changed, because this file would lock out 2 of 3 users: ben, cy.\n"+
-		"  ben is in doubt, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
+		"  ben is on hold, because only new keys would get the account of ben, with its rights, rooms and direct messages.\n"+
 		"  If the ben who has the nickname now is another user, first sync without that name's lines, and run: moniker admin nick release ben\n"+
 		"  To agree, repeat the command with: --confirm ben\n")
-	if got := f.syncTeam("", "ben new"); strings.Contains(got.err, "--confirm") || !strings.Contains(got.err, "ben is in doubt") {
+	if got := f.syncTeam("", "ben new"); strings.Contains(got.err, "--confirm") || !strings.Contains(got.err, "ben is on hold") {
 		t.Errorf("--confirm is not enough for this file, and the refusal is: %s", got.err)
 	}
 	otherTeam := teamFile("w w", "x x", "y y", "z z")

@@ -122,7 +122,7 @@ func (w *runningWatch) stop() callResult {
 	return callResult{<-w.exit, w.out.String(), w.errs.String()}
 }
 
-const watchHeader = "TIME (UTC)  EVENT     NAME      TOKEN  KEY              NODE  WHY\n"
+const watchHeader = "TIME (UTC)  EVENT     NAME      TOKEN  OWNER            NODE  WHY\n"
 
 // The rows with which a watch of newPopulatedCluster begins.
 const (

@@ -168,7 +168,7 @@ func (p *planner) admit(a account, confirmed bool, room budget) *Doubt {
 		return doubt
 	}
 	if question != nil {
-		p.warnf("%s needs consent, because %s. You have agreed.", a.name.Display, question.Reason)
+		p.warnf("You have agreed that %s.", question.Reason)
 	}
 	p.planNickChanges(a)
 	p.planKeyChanges(a)

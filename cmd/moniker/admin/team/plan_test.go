@@ -199,11 +199,11 @@ func (c testCluster) access() string {
 var scenarios = []struct {
 	name, past, sync, access, doubts, text string
 }{
-	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "cy is locked out"},
+	{name: "return", past: "ann:a cy:c eve:e; ann:a eve:e", sync: "ann:a cy:c dan:d", access: "ann:a dan:d", doubts: "cy?", text: "cy would return"},
 	{name: "one of two confirmed", past: "ben:b cy:c; ann:a; operator d", sync: "ben:b cy:c +CY", access: "cy:c", doubts: "ben?"},
 	{name: "mistyped consent", past: "cy:c; eve:e", sync: "cy:c +cx", doubts: "cy?", text: `"cx" is not a nickname in the file`},
 	{name: "yes", past: "ann:ab cy:c; ann:a; operator d", sync: "ann:ab cy:c --yes", access: "ann:a cy:c", text: "admin key add ann SHA256:b"},
-	{name: "locked out", past: "ben:b eve:e; login b ben; disallow b", sync: "ben:bc", doubts: "ben?", text: "locked out"},
+	{name: "locked out", past: "ben:b eve:e; login b ben; disallow b", sync: "ben:bc", doubts: "ben?", text: "ben would return"},
 	{name: "locked out before the first login", past: "ben:b; disallow b", sync: "ben:b", doubts: "ben?"},
 	{name: "one key replaced", past: "ann:ab; operator a", sync: "ann:bc", access: "ann*:bc"},
 	{name: "all keys replaced", past: "ann:ab; operator a", sync: "ann:c", doubts: "ann?", text: "nick release ann"},

@@ -20,7 +20,7 @@ func (a account) question(s *fsm.State) *Doubt {
 		return nil
 	case a.listsKeyOf(s, a.identity):
 		const advice = "If a key was lost, replace or delete its line first. If the user was erased, delete their lines."
-		doubt = a.doubtf(advice, "%s is locked out, and would get the account back, with its rooms and direct messages", user)
+		doubt = a.doubtf(advice, "%s would return, and get the account back, with its rooms and direct messages", user)
 	default:
 		doubt = a.doubtf(a.nickOwnerHint(s), "only new keys would get the account of %s, with its rights, rooms and direct messages", user)
 	}
