@@ -144,13 +144,14 @@ func TestRunbookRecoversFromFullDisksOnAllNodes(t *testing.T) {
 		return run(t, d.env, "", "sh", "-c", fmt.Sprintf("cd %s && MONIKER_DIR=%s %s", d.base, d.path("n1"), typed.Replace(line)))
 	}
 	steps := diskRunbook(t)
+	check := steps[len(steps)-1]
+	operate(check).Want(t, exitOK, "refused")
 	for _, line := range steps[:len(steps)-1] {
 		operate(line).Want(t, exitOK)
 	}
-	check := steps[len(steps)-1]
 	rig.Eventually(t, time.Minute+waitTimeout, "erasing has made room", func() bool {
-		r := operate(check)
-		return strings.Count(r.Out, "almost full") == len(nodeNames()) && !strings.Contains(r.Out, "refused")
+		status, _, _ := strings.Cut(operate(check).Out, "Safe to stop") // that line repeats one of the warnings
+		return strings.Count(status, "almost full") == len(nodeNames()) && !strings.Contains(status, "refused")
 	})
 	carol.confirmHeldLine()
 	carol.waitForMessage("carol", "is there room", waitTimeout)

@@ -385,6 +385,7 @@ type (
 		Slow                  any        `json:"slow"`
 		Degraded              bool       `json:"degraded"`
 		NodesHealthy          bool       `json:"nodes_healthy"`
+		SafeToStop            bool       `json:"safe_to_stop"`
 		RefusesMessages       bool       `json:"refuses_messages"`
 		WaitsForLeader        string     `json:"waits_for_leader"`
 	}
