@@ -176,7 +176,7 @@ func TestTeamSyncPromptsBeforeReassigningAccount(t *testing.T) {
 		"new keys would get the account of mallory": {"mallory new", mallory},
 		"new keys would get the account of ben":     {"ben new", keyFingerprint("desk").Own()},
 		"new keys would get the account of ann":     {"ann new", keyFingerprint("lost").Own()},
-		"ben would return, and get":          {"ben desk", keyFingerprint("desk").Own()},
+		"ben would return, and get":                 {"ben desk", keyFingerprint("desk").Own()},
 		"of ben would get the nickname cat":         {"cat desk", keyFingerprint("desk").Own()},
 		"of ann would get the nickname anna":        {"anna phone", keyFingerprint("lost").Own()},
 	} {
