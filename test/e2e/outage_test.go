@@ -79,7 +79,7 @@ func TestDayOfOutageWithNtfy(t *testing.T) {
 
 	alice.sendLine("@all I need everybody")
 	alice.waitFor("/rollcall #lobby shows who has answered.", waitTimeout)
-	assertMatches(t, strings.Join(strings.Fields(alice.screenText()), " "), `Called 10 members, out of 11 who should answer\. These users get no alert, so phone them: erin, jon, lena\.`)
+	assertMatches(t, strings.Join(strings.Fields(alice.screenText()), " "), `Called 10 members, out of 11 who should answer\. These get no alert, so phone them: erin, jon, lena\.`)
 	d.letEverybodyIn()
 	alice.waitForMatch(0, `11 of 11 have answered alice's call`, waitTimeout)
 

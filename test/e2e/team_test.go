@@ -131,7 +131,7 @@ func (s *teamScenario) readmitFormerMember() {
 	s.syncTeam().Want(s.t, exitRefused, "only new keys would get the account of alice", "--confirm alice")
 	s.removeDevices("alice-unknown")
 	s.addDevices("alice-laptop", "alice-phone")
-	s.syncTeam().Want(s.t, exitRefused, "would get the account back", "--confirm alice")
+	s.syncTeam().Want(s.t, exitRefused, "get the account back", "--confirm alice")
 	s.syncTeam("--confirm alice").Want(s.t, exitOK)
 	s.runSSH("alice-phone", "n3", "history @bob").Want(s.t, exitOK, "between us", "good luck")
 	s.runSSH("alice-laptop", "n3", "history team").Want(s.t, exitOK, "our plan")

@@ -35,7 +35,7 @@ func TestEveryInterfaceCalls(t *testing.T) {
 					f.AssertEqual("relayed text calls", isLastMessageCall(f), false)
 					client.Do(fronttest.CanPost, "<!channel> db2 is down")
 				} else {
-					client.AssertShown("Called 3 members. These users get no alert, so phone them: dave.")
+					client.AssertShown("Called 3 members. These get no alert, so phone them: dave.")
 				}
 				_, out, _ := fronttest.StartServer(f.T, f.Cluster.N1, nil).Exec("dave", "mentions --json")
 				checkOutput(t, out, `db2 is down"`, `"here":true,"call":true`)

@@ -69,7 +69,7 @@ func (n *night) enter(interfaceName string, lines ...string) *fronttest.Client {
 }
 
 func TestCallerLearnsStateOfNodeThatPushes(t *testing.T) {
-	const called, ofDave = `Called 4 members\. These users get no alert, so phone them: `, `dave is offline and has no push`
+	const called, ofDave = `Called 4 members\. These get no alert, so phone them: `, `dave is offline and has no push`
 	for _, c := range []struct {
 		pushes                   pushstate.State
 		room, direct, roll, json string
@@ -206,7 +206,7 @@ func TestCallerPhonesOnlyThoseWhomNoCallRings(t *testing.T) {
 		n.JoinRoom("alice", "inc")
 		n.JoinRoom("bob", "inc")
 		n.RunCommand("send --call inc failover").AssertExited(0, `^moniker: Called 1 member\. `+
-			`These users get no alert, so phone them: erin\. moniker: This call does not ring carol, dave\. Call them in #lobby, or`)
+			`These get no alert, so phone them: erin\. moniker: This call does not ring carol, dave\. Call them in #lobby, or`)
 		n.RunCommand("rollcall inc").AssertExited(1, `^0 of 1 .* Missing: bob\.$`)
 
 		n.ApplyAsUser("alice", fsm.SetPrivate{Room: "#inc", On: true})
@@ -240,7 +240,7 @@ func TestWhoisShowsPhoneNumberOfOfflineColleague(t *testing.T) {
 }
 
 func TestSendCallFailsOnlyIfItMayAlertNobody(t *testing.T) {
-	const nobody = `This call has alerted nobody\. These users get no alert, so phone them: erin\.`
+	const nobody = `This call has alerted nobody\. These get no alert, so phone them: erin\.`
 	for _, c := range []struct {
 		name    string
 		pushes  pushstate.State

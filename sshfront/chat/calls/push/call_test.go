@@ -158,7 +158,7 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 			bot.Send(`{"do":"command","room":"#ops","text":"/me @all help"}`)
 			return bot.WaitForEvent("done").Text
 		}
-		f.AssertEqual("answer", call(), "Called 5 members. These users get no alert, so phone them: dave, newcomer.\n"+
+		f.AssertEqual("answer", call(), "Called 5 members. These get no alert, so phone them: dave, newcomer.\n"+
 			"This call does not ring quiet. Call them in #lobby, or one of them with /call NAME TEXT.\n"+
 			"To see who has answered: ssh HOST rollcall ops")
 		f.expectWithin(time.Minute, "#ops bob: @all help")
@@ -167,7 +167,7 @@ func TestCallerLearnsWhomToPhone(t *testing.T) {
 		f.ApplyAsUser("bob", fsm.SetPrivate{Room: "#ops", On: true})
 		f.ApplyAsUser("bob", fsm.Invite{Room: "#ops", Who: testkey.ID("newcomer")})
 		f.ApplyAdmin(fsm.Retain{Room: "#ops", Retention: room.RetainNothing})
-		f.AssertEqual("without history", call(), "Called 5 members, out of 6 who should answer. These users get no alert, so phone them: dave, newcomer.\n"+
+		f.AssertEqual("without history", call(), "Called 5 members, out of 6 who should answer. These get no alert, so phone them: dave, newcomer.\n"+
 			"This call does not ring alice, ignoring, quiet. To ring one of them: /call NAME TEXT\n"+
 			"#ops keeps no messages, so it has no roll call.")
 		f.AssertEqual("too soon", strings.HasPrefix(call(), "This called nobody"), true)
@@ -225,7 +225,7 @@ func TestCallerLearnsWhichConnectedMembersNoticeNothing(t *testing.T) {
 		f.ApplyAsUser("mentions", fsm.SetNotify{Room: "#ops", Level: profile.NotifyMentions})
 		f.ApplyAsUser("ignoring", fsm.SetIgnored{Who: testkey.ID("bob"), On: true})
 		_, _, note := f.server.Exec("bob", "send ops @all")
-		f.AssertEqual("answer", note, "moniker: Called 8 members. These users get no alert, so phone them: away, idle, silenced.\n"+
+		f.AssertEqual("answer", note, "moniker: Called 8 members. These get no alert, so phone them: away, idle, silenced.\n"+
 			"moniker: To see who has answered: ssh HOST rollcall ops\n")
 	})
 }
