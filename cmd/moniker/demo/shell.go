@@ -30,7 +30,7 @@ type userShell struct {
 func findUserShell(c Config) userShell {
 	return userShell{
 		program:   programCommand(c.Program, os.Args[0], isUnderGoRun(os.Getppid())),
-		dirOption: adminDirOption(c.Dir, config.ServiceDir, config.DefaultDir()),
+		dirOption: adminDirOption(c.Dir, config.ServerDirs()...),
 		inClone:   isDir(mainPackage) && isDir(chaosPackage),
 	}
 }

@@ -31,7 +31,7 @@ func CommandFor(dir string) string {
 // defaultTargetDir returns the data directory to use when an admin command does not specify one. It writes notices to
 // w.
 func defaultTargetDir(w io.Writer) (string, error) {
-	return selectDataDir(w, config.DemoDir, config.ServiceDir, config.DefaultDir())
+	return selectDataDir(w, slices.Insert(config.ServerDirs(), 0, config.DemoDir)...)
 }
 
 // selectDataDir returns the first directory that has a running node. It falls back to the first directory that

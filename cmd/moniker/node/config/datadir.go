@@ -49,6 +49,11 @@ func DefaultDir() string {
 	return userDataDir(runtime.GOOS, os.Getenv)
 }
 
+// ServerDirs returns the directories in which `moniker admin` looks for a node after DemoDir, in that order.
+func ServerDirs() []string {
+	return []string{ServiceDir, DefaultDir()}
+}
+
 // ResolveDataDir returns c.Dir if it is set. Otherwise it returns the default directory if that directory already
 // holds a node or --init is given. In all other cases it returns "". The restriction protects a member that is
 // started without --dir by mistake. In an empty default directory, it would assume that its disk was lost and rejoin
