@@ -174,9 +174,7 @@ func (c *call) statusCommand() *cobra.Command {
 func (c *call) showStatus(ctx context.Context, s cluster.Status, suspended bool) error {
 	whyNot := whyNotToStop(s, suspended, fsm.Query(c.node.View, memberRoles))
 	if c.json {
-		out := statusToJSON(s, suspended)
-		out.SafeToStop = whyNot == ""
-		return c.showJSON(out)
+		return c.showJSON(statusToJSON(s, suspended, whyNot))
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+formatDiskStalls(s)+
 		formatElectionStatus(s)+formatBottleneck(s)+formatClockSkewWarnings(s)+erasedBySizeLine(s)+formatLowDiskWarnings(s)+
@@ -354,14 +352,15 @@ func lostVotersBlockingQuorum(s cluster.Status) (gone []string) {
 	return gone
 }
 
-func statusToJSON(s cluster.Status, suspended bool) statusJSON {
+// statusToJSON returns the JSON of `status`. whyNot is the result of whyNotToStop.
+func statusToJSON(s cluster.Status, suspended bool, whyNot string) statusJSON {
 	possible, _, behind := s.Levels()
 	worst := conditionOf(s, suspended)
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, SupportedLevel: possible, UpgradeBlockers: []string{}, Cluster: s.Cluster, NoLeaderReason: s.Waits, NotAdmittingReason: s.Awaits,
-		Degraded: worst != allWell, NodesHealthy: worst >= onlyServicesFail,
+		Degraded: worst != allWell, NodesHealthy: worst >= onlyServicesFail, SafeToStop: whyNot == "",
 		RejectsMessages: s.RefusesMessages, LoginsSuspended: suspended,
 	}
 	out.ErasedBySize = maxErasedBySize(s)
@@ -435,8 +434,8 @@ func statusLine(s cluster.Status, width int, color bool) string {
 	}
 }
 
-// formatVoterCount returns how many voters are reachable, which is what the quorum and all errors count. It calls them
-// "up" only if they all serve, because scripts and operators wait for "3 of 3 voters up".
+// formatVoterCount returns the number of reachable voters as text. The quorum and all errors count the same voters. The
+// text says "up" only if all of them serve users, because scripts and operators wait for "3 of 3 voters up".
 func formatVoterCount(s cluster.Status) string {
 	reachable, all := s.Voters()
 	if serving := s.VotersServing(); serving < reachable {

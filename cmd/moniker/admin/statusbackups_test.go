@@ -44,7 +44,7 @@ func TestFailingBackupsHideNoOtherProblem(t *testing.T) {
 	}
 	f := newClusterWithArchives(t)
 	f.status.Nodes[1].BackupFailure.Cause = "no space"
-	if got := statusToJSON(f.status, true); got.NodesHealthy {
+	if got := statusToJSON(f.status, true, ""); got.NodesHealthy {
 		t.Errorf("logins are suspended, and the status is %+v", got)
 	}
 }

@@ -128,7 +128,7 @@ func TestStatusReportsNodesBlockingUpgrade(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if j := statusToJSON(f.status, false); j.Level != fsm.Newest || j.SupportedLevel != fsm.Newest || len(j.UpgradeBlockers) != 1 || j.UpgradeBlockers[0] != "n3" {
+	if j := statusToJSON(f.status, false, ""); j.Level != fsm.Newest || j.SupportedLevel != fsm.Newest || len(j.UpgradeBlockers) != 1 || j.UpgradeBlockers[0] != "n3" {
 		t.Errorf("as JSON it is %+v", j)
 	}
 }
