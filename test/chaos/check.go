@@ -80,7 +80,9 @@ func checkRecordedRun(path string) (int, error) {
 	if inconclusive != nil {
 		fmt.Println("This run is inconclusive:", inconclusive)
 	}
-	return exitStatus(run, findings, inconclusive), writeReport(dir, run, findings, inconclusive)
+	exit := exitStatus(run, findings, inconclusive)
+	fmt.Println(describeVerdict(exit, len(run.Faults)))
+	return exit, writeReport(dir, run, findings, inconclusive)
 }
 
 // writeReport writes the HTML page into the run's report directory.
