@@ -8,11 +8,12 @@ import (
 	"testing"
 )
 
-func TestOnlyChangelogNamesReleasesAndFeatureLevels(t *testing.T) {
+func TestOnlyPagesWithUpgradeStepsNameReleasesAndFeatureLevels(t *testing.T) {
 	version := regexp.MustCompile(`[^.\d]0\.[1-9]\d*\.0\b|(?i:level)(\]\(\S+\))?\s\d`)
+	withSteps := []string{"docs/CHANGELOG.md", "docs/upgrade-before-0.9.md"}
 	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
-		if found := version.FindString(text); found != "" && page != "docs/CHANGELOG.md" {
-			t.Errorf("%s has %q, which belongs in docs/CHANGELOG.md", page, found)
+		if found := version.FindString(text); found != "" && !slices.Contains(withSteps, page) {
+			t.Errorf("%s has %q, which belongs in one of %q", page, found, withSteps)
 		}
 	}
 }
@@ -32,14 +33,13 @@ func TestEachReleaseInChangelogHasStepsAndThenFeatures(t *testing.T) {
 	changelog := loadDocIndex(t, os.DirFS("../.."), nil).pages["docs/CHANGELOG.md"]
 	releases := strings.Split(changelog, "\n## ")[1:]
 	part := regexp.MustCompile(`(?m)^### .*`)
-	for _, release := range releases[:len(releases)-1] { // nobody upgrades to the first release
+	want := []string{"### Before you upgrade", "### What scripts may notice", "### Features", "### Fixes"}
+	if len(releases) == 0 {
+		t.Error("the changelog has no release")
+	}
+	for _, release := range releases {
 		name, _, _ := strings.Cut(release, "\n")
-		got := part.FindAllString(release, -1)
-		want := []string{"### Before you upgrade", "### What scripts may notice", "### Features", "### Fixes"}
-		if strings.HasPrefix(name, "0.") {
-			want = []string{"### Before you upgrade", "### Features"}
-		}
-		if !slices.Equal(got, want) {
+		if got := part.FindAllString(release, -1); !slices.Equal(got, want) {
 			t.Errorf("%s has the headings %q, want %q", name, got, want)
 		}
 	}

@@ -8,21 +8,31 @@ import (
 	"testing"
 )
 
+// harm is what a break of the interface prevents. The constants are the only reasons that upgrade.md allows for one.
+type harm int
+
+const (
+	wrongResult harm = iota + 1
+	loss
+	leak
+)
+
 // intendedBreak is an entry of the previous release's interface that the coming release removes or changes on purpose.
 type intendedBreak struct {
 	file, entry string // the listing, and the name of the entry in it
-	named       string // the text by which the changelog names the break
+	named       string // the text by which the changelog's step names the break
+	prevents    harm
 }
 
 // intendedBreaks returns all breaks of the coming release. Recording that release empties the list.
 func intendedBreaks() []intendedBreak {
 	return []intendedBreak{
-		{"calls.txt", "ssh HOST admin message delete caroline -o json", "`admin message delete`"},
-		{"calls.txt", "ssh HOST admin message delete bob --room #lobby -o json", "`admin message delete`"},
-		{"calls.txt", "ssh HOST send --call --json @cora please answer", "`send --call`"},
-		{"calls.txt", "ssh HOST send --call --json pager the disk is full", "`send --call`"},
-		{"calls.txt", "ssh HOST send --call pager a second call", "`send --call`"},
-		{"calls.txt", "ssh HOST send --call silent no phone rings", "`send --call`"},
+		{"calls.txt", "ssh HOST admin message delete caroline -o json", "`admin message delete`", loss},
+		{"calls.txt", "ssh HOST admin message delete bob --room #lobby -o json", "`admin message delete`", loss},
+		{"calls.txt", "ssh HOST send --call --json @cora please answer", "`send --call`", wrongResult},
+		{"calls.txt", "ssh HOST send --call --json pager the disk is full", "`send --call`", wrongResult},
+		{"calls.txt", "ssh HOST send --call pager a second call", "`send --call`", wrongResult},
+		{"calls.txt", "ssh HOST send --call silent no phone rings", "`send --call`", wrongResult},
 	}
 }
 
@@ -42,28 +52,33 @@ func compareWithIntent(file string, broken map[string]string, intended []intende
 	return append(faults, slices.Sorted(maps.Values(unintended))...)
 }
 
-// sectionBefore returns the part of a changelog from the heading of its first release up to the heading of the named
-// one.
-func sectionBefore(changelog, version string) string {
-	newer, _, found := strings.Cut(changelog, "\n## "+version+" ")
-	if !found {
+// stepsAfter returns the text under "Before you upgrade" in the changelog's first release, on one line. It returns ""
+// if that release is the previous one, whose steps cannot name a later break.
+func stepsAfter(changelog, previous string) string {
+	_, releases, _ := strings.Cut(changelog, "\n## ")
+	if strings.HasPrefix(releases, previous+" ") {
 		return ""
 	}
-	_, section, _ := strings.Cut(newer, "\n## ")
-	return section
+	first, _, _ := strings.Cut(releases, "\n## ")
+	_, steps, _ := strings.Cut(first, "\n### Before you upgrade\n")
+	steps, _, _ = strings.Cut(steps, "\n### ")
+	return strings.Join(strings.Fields(steps), " ")
 }
 
-func TestChangelogNamesEachIntendedBreak(t *testing.T) {
+func TestEachIntendedBreakPreventsHarmAndHasStepInChangelog(t *testing.T) {
 	changelog, err := os.ReadFile("../../docs/CHANGELOG.md")
 	must(t, err)
 	previous := previousRelease()
-	section := strings.Join(strings.Fields(sectionBefore(string(changelog), previous.name)), " ")
+	steps := stepsAfter(string(changelog), previous.name)
 	for _, b := range intendedBreaks() {
 		if _, recorded := readListing(t, previous.interfacePath(b.file))[b.entry]; !recorded {
 			t.Errorf("%s of %s has no entry %q", b.file, previous.name, b.entry)
 		}
-		if b.named == "" || !strings.Contains(section, b.named) {
-			t.Errorf("the changelog's section for the release after %s does not name %q", previous.name, b.named)
+		if !slices.Contains([]harm{wrongResult, loss, leak}, b.prevents) {
+			t.Errorf("the break of %q prevents no wrong result, loss or leak", b.entry)
+		}
+		if b.named == "" || !strings.Contains(steps, b.named) {
+			t.Errorf("no step of the release after %s names %q in the changelog", previous.name, b.named)
 		}
 	}
 }
@@ -86,11 +101,20 @@ func TestOnlyIntendedBreaksAreTolerated(t *testing.T) {
 	}
 }
 
-func TestOnlySectionOfComingReleaseCanNameBreak(t *testing.T) {
-	const changelog = "# Changelog\nterms\n## 1.1.0 - unreleased\nnew\n## 1.0.0 - 2027-01-05\nold\n"
-	for previous, want := range map[string]string{"1.0.0": "1.1.0 - unreleased\nnew", "1.1.0": "", "0.9.0": ""} {
-		if got := sectionBefore(changelog, previous); got != want {
-			t.Errorf("the section before %s is %q, want %q", previous, got, want)
+func TestOnlyStepsOfComingReleaseCanNameBreak(t *testing.T) {
+	const (
+		released  = "\n## 1.0.0 - 2027-01-05\n### Before you upgrade\nold step\n"
+		withSteps = "\n## 1.1.0 - unreleased\nformats\n### Before you upgrade\nnew\nstep\n### Features\nfeature\n"
+		noSteps   = "\n## 1.1.0 - unreleased\n### Features\nfeature\n"
+	)
+	for _, c := range []struct{ changelog, previous, want string }{
+		{withSteps + released, "1.0.0", "new step"},
+		{noSteps + released, "1.0.0", ""},
+		{released, "1.0.0", ""},
+		{released, "0.9.0", "old step"},
+	} {
+		if got := stepsAfter("# Changelog"+c.changelog, c.previous); got != c.want {
+			t.Errorf("in %q, the steps after %s are %q, want %q", c.changelog, c.previous, got, c.want)
 		}
 	}
 }

@@ -1,10 +1,11 @@
-// Package compat tests what a release promises about earlier ones:
+// Package compat holds the promises of docs/upgrade.md:
 //
 //   - The data directories and backups of every release open whole. A cluster below fsm.Oldest raises itself to that
-//     level before it admits users.
-//   - The previous release runs beside the current code, in both directions. No older release does.
-//   - A program that follows the previous release's user docs keeps working, except for the breaks that the changelog
-//     names.
+//     level before it admits users. See "Recorded data" and "The automatic raise".
+//   - A program that follows the previous release's manual keeps working. A break must prevent a wrong result, a loss or
+//     a leak, and have its step in the changelog. See "The interface".
+//   - The previous release runs beside the current code, in both directions. No older release does. See "Beside the
+//     previous release".
 //
 // release_test.go lists the releases. Each has a directory in testdata, which was recorded with the release's own
 // binary and is never recorded again. The mode determines which tests run:
@@ -87,8 +88,8 @@
 //
 // The tests in upgrade_access_test.go upgrade, roll back and raise a team with the retired and misfiled keys of 0.7.0,
 // a cluster with inherited keys and an `allow sync` job, and an open server. After each step they check as whom every
-// key logs in, by itself and in a certificate. They also take the changelog's steps, and the manual's way back from a
-// raise.
+// key logs in, by itself and in a certificate. They also take the steps of docs/upgrade-before-0.9.md, and the
+// manual's way back from a raise.
 //
 // The tests with Bursts in their names kill, suspend and demote nodes and move the leadership during a rolling upgrade
 // and during the automatic raise. TestJobsOfPreviousReleaseSurviveUpgradeDuringBursts also runs the scripts and jobs
@@ -116,8 +117,9 @@
 //
 // TestInterfaceIsCompatibleWithPreviousRelease compares the current binary with these listings. New entries are
 // allowed. An entry that is missing or has a different type fails the test. To break an entry on purpose, add it to
-// intendedBreaks, and name it under "Before you upgrade" in the changelog. Correct a recorded entry by hand only if the
-// release's response was wrong, or if the entry depends on timing. Give the reason in the commit message.
+// intendedBreaks with the harm that this prevents, and name it under "Before you upgrade" in the changelog. Correct a
+// recorded entry by hand only if the release's response was wrong, or if the entry depends on timing. Give the reason in
+// the commit message.
 //
 // # Recording a release
 //
@@ -127,14 +129,13 @@
 //
 //  1. Add the release to the releases table, with new ports, and empty intendedBreaks.
 //  2. Add its new features to calls_test.go, requests_test.go, variables_test.go and record_test.go, and the new jobs
-//     of its manual to jobs_test.go.
+//     of its manual to jobs_test.go. releasedUpgradeGate must read the page on which that manual has its upgrade script.
 //  3. Run the command at the end of this page. It builds the release's binary, unless -program names one.
 //  4. Add the checksum that TestReleaseFixturesAreUnchanged prints to the table.
 //  5. Compare the listings with those of the release before, because an entry that was corrected there may need the
 //     same correction. Then delete the interface/ of that release.
 //
-// Leave out of the listings what the release's changelog announces as ending. fsm.Oldest need not follow the release's
-// feature level.
+// fsm.Oldest need not follow the release's feature level.
 //
 //	go test ./test/compat -run 'TestInterfaceIsCompatible|TestRecordedDataGives' -record NAME
 package compat

@@ -96,7 +96,7 @@ func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	a.install("upgrade", program, a.nodes...)
 	a.install("rollback", a.released, a.nodes...)
 
-	// The operator lists the backup job as the changelog says, but overlooks the consultant.
+	// The operator lists the backup job as the manual says, but overlooks the consultant.
 	a.wantKeys(n1.RetryAdmin(t, "operator", "list"), "alice", "carol", "backups", "consultant")
 	team["backups"] = "backups"
 	a.install("second upgrade", program, n1)
@@ -133,7 +133,7 @@ func TestTeamKeepsItsLoginsThroughUpgrade(t *testing.T) {
 	d.runLocalAdmin(keyCommand("add", "dave", "dave-tablet"))
 	sync(n1, 0)
 	a.want.keys["dave-tablet"] = login{"dave", "dave", "dave"}
-	a.check("after the steps of the changelog")
+	a.check("after the steps of the manual")
 
 	// The way back loses both key commands, because no sync repeats them.
 	stopAll(t, a.nodes)

@@ -69,8 +69,7 @@ func TestReferenceListsEveryOptionOfServe(t *testing.T) {
 
 func TestManualNamesOnlyExistingMetrics(t *testing.T) {
 	scrape := scrapeNewNode(t)
-	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3"}   // Docker Compose volume names that look like metrics
-	const removed = "CHANGELOG.md moniker_clock_ahead_milliseconds" // the changelog must name each break
+	volumes := []string{"moniker_n1", "moniker_n2", "moniker_n3"} // Docker Compose volume names that look like metrics
 	pages, _ := filepath.Glob("../../../docs/*.md")
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
@@ -78,7 +77,7 @@ func TestManualNamesOnlyExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`\bmoniker_\w+`).FindAllString(string(text), -1) {
-			if !strings.Contains(scrape, "# HELP "+name+" ") && !slices.Contains(volumes, name) && filepath.Base(page)+" "+name != removed {
+			if !strings.Contains(scrape, "# HELP "+name+" ") && !slices.Contains(volumes, name) {
 				t.Errorf("%s names the metric %s, which does not exist", filepath.Base(page), name)
 			}
 		}
