@@ -125,9 +125,9 @@ func (a account) nickOwner(s *fsm.State) id.Identity { return s.Lease().Row(a.na
 
 // keepsOldKeys reports whether the file names a member without any usable key. The likely cause is a mistake in the
 // file, so such lines do not say that the member's keys have left. The keys of a restored state are not kept, because
-// they may have been removed since.
+// they may have been removed since. A member who is already locked out has no key to keep.
 func (a account) keepsOldKeys(s *fsm.State) bool {
-	return a.isInTeam(s) && len(a.keys) == 0 && len(a.ambiguous) == 0 && !s.LoginsSuspended()
+	return a.isInTeam(s) && len(a.keys) == 0 && len(a.ambiguous) == 0 && !s.LoginsSuspended() && !s.Unlisted(a.identity)
 }
 
 // isRenamed reports whether the file gives the account a nickname other than its current one.

@@ -36,7 +36,7 @@ func (p *planner) conflict(a account) *Doubt {
 		return a.doubtf("List it under one nickname.", "another nickname also has the key or principal on line %d", a.ambiguous[0].Line)
 	case len(a.keys) == 0:
 		advice := "Add a key, or delete the user's lines."
-		if a.keepsOldKeys(s) && !s.Unlisted(a.identity) {
+		if a.keepsOldKeys(s) {
 			advice += " Until then, the old keys still log in."
 		} else if s.LoginsSuspended() {
 			advice += " Keys from restored data are not kept."

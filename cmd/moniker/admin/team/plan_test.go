@@ -243,6 +243,7 @@ var scenarios = []struct {
 	{name: "misfiled", past: "ann:ap", sync: "ann:a ben:p --yes", access: "ann:a", doubts: "ben", text: "key add ben SHA256:p"},
 	{name: "misfiled, and freed", past: "ann:ap; ann:a ben:p; free p", sync: "ann:a ben:p", access: "ann:a ben:p"},
 	{name: "misfiled under a member without a key", past: "ann:ab", sync: "ann: ben:b", access: "ann:a", doubts: "ann ben"},
+	{name: "misfiled while locked out, and corrected", past: "ann:ab; ann:c; ann: ben:b", sync: "ann:ab +ann", access: "ann:ab"},
 	{name: "misfiled under an operator", past: "ann:ab; operator a", sync: "ann:a ben:b +ben", access: "ann*:a", doubts: "ben"},
 	{name: "misfiled under a leaver", past: "ann:ap; cy:c", sync: "ann: ben:p +ben", doubts: "ann ben", text: "key add ben"},
 	{name: "misfiled key alone under a member", past: "ann:ab ben:c", sync: "ann:a ben:b", access: "ann:a", doubts: "ben", text: "nick release ben"},
