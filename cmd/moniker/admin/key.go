@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/sshfront/chat/pubkey"
+	"moniker/sshfront/text/nick"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
 )
@@ -45,7 +46,8 @@ func (c *call) keyCommand() *cobra.Command {
 		"the allowlist is listed too. To lock out a lost key, remove it afterwards.\n\n" +
 		"The command also brings back a removed key, and moves a key that is locked out\n" +
 		"of another user, unless it is that user's first key. If nobody has the nickname\n" +
-		"NAME now, it only frees such a key for the next `team sync`." + userArgHelp + "\n" + keyFormatsHelp
+		"NAME now, it only frees such a key for the next `team sync`." + userArgHelp +
+		" On a server with a team, name that owner by a key.\n" + keyFormatsHelp
 	remove := withOperand(Keys, cli.Command("remove NAME KEY", "lock out a key of a user who has another one", c.runKeyRemove))
 	remove.Long = "Remove a key from a user. Its sessions end, and it cannot log in any more,\n" +
 		"even with a certificate, unless `key add` brings it back." + userArgHelp + "\n" + keyFormatsHelp
@@ -136,6 +138,11 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 	if freed.Print != "" && !hasUser {
 		return c.showFreedKey(freed, args[0])
 	}
+	if !hasUser && who.key.Print == "" {
+		if err := fsm.Query(c.node.View, func(s *fsm.State) error { return lastOwnerError(s, who.name, typed.In(s)) }); err != nil {
+			return err
+		}
+	}
 	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
 		ended := 0 // the sessions that the key has under its previous identity
 		if own := key.Own(); own != user {
@@ -169,6 +176,17 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 	// This is printed at once, because it stays true if the rest of the command fails.
 	fmt.Fprintf(c.Stderr, "%s was taken from %s. It no longer counts as lost, so certificates for it can log in.\n", shortKey(row.Print), owner)
 	return row, hasUser, nil
+}
+
+// lastOwnerError refuses to give a key to the last owner of a free nickname, if the server has a team. A member's
+// nickname is never free, so the operator probably means a new member, who must not get the old account.
+func lastOwnerError(s *fsm.State, name nick.Nickname, key id.Fingerprint) error {
+	last := lookupNick(s, name).lastOwner
+	if last == "" || len(s.Lease().Team()) == 0 {
+		return nil
+	}
+	advice := fmt.Sprintf("For a new member, sync the team file.\nTo give the key to the last owner's account: moniker admin key add %s %s", last, key)
+	return cli.Failf(advice, "no user has the nickname %s now.", name.Display)
 }
 
 // showFreedKey reports that a key was freed for a name without an account. The name may be a typing error.

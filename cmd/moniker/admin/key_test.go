@@ -99,6 +99,7 @@ func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 		advice := "key add " + name + " " + generateKey("misfiled").fingerprint
 		expectOutputContains(t, f.syncTeam("", "ann laptop", name+" misfiled"), cli.Failed, advice)
 		f.runAndExpectOutput(advice, "belongs to no user now")
+		expectOutputContains(t, f.run(noTerminal, advice), cli.Failed, "no user has the nickname "+name)
 		if f.loginIdentity("misfiled") != "" {
 			t.Errorf("%s: the key logs in before the sync", name)
 		}
@@ -107,6 +108,15 @@ func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 			t.Errorf("%s: the key logs in as %q", name, got)
 		}
 	}
+}
+
+func TestKeyAddReachesLastOwnerBesideTeamByPrintedCommand(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
+	f.syncTeam("", "ann laptop")
+	advice := "key add " + string(mallory) + " " + newKey
+	expectOutputContains(t, f.run(noTerminal, "key add mallory "+newKey), cli.Failed, advice)
+	f.runAndExpectOutput(advice, "is a key of mallory")
 }
 
 func TestKeyThatWasFreedByTypingErrorCanBeLockedOutAgain(t *testing.T) {
