@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -82,6 +83,55 @@ func checkWebhookCall(t *testing.T, client, server string) {
 		t.Fatalf("the webhook answers %d: %s", status, body)
 	}
 	d.mustExec("alice", "mentions --json --after 1-1").Want(t, 0, "the database is down", `"call":true`)
+}
+
+// A sender decides by the status whether it posts again, and Slack's clients also read the body of a success.
+func TestWebhookAnswersAsPreviousReleaseDid(t *testing.T) {
+	requireReleaseBinaries(t)
+	t.Parallel()
+	want, got := webhookAnswers(t, buildPreviousRelease(t)), webhookAnswers(t, program)
+	if want[0] != "text: 200 ok" || !slices.Equal(got, want) {
+		t.Errorf("the webhook answers\n%q\nand that of the previous release\n%q", got, want)
+	}
+}
+
+// webhookAnswers returns how a webhook of the program answers the kinds of requests in webhooks.md, on a node of the
+// same program.
+func webhookAnswers(t *testing.T, program string) (answers []string) {
+	n := newNode(t, t.TempDir(), "n1")
+	n.startOpen(t, program)
+	n.AwaitReady(t)
+	url := startWebhook(t, program, n)
+	base, secret, _ := strings.CutLast(url, "/")
+	send := func(name, method, url, contentType, body string) {
+		request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+		must(t, err)
+		request.Header.Set("Content-Type", contentType)
+		answer, err := http.DefaultClient.Do(request)
+		must(t, err)
+		defer answer.Body.Close()
+		text, err := io.ReadAll(answer.Body)
+		must(t, err)
+		if answer.StatusCode != http.StatusOK {
+			text = nil // the wording of an error may change
+		}
+		answers = append(answers, fmt.Sprintf("%s: %d %s", name, answer.StatusCode, text))
+	}
+	const asJSON, asForm = "application/json", "application/x-www-form-urlencoded"
+	send("text", "POST", url, asJSON, `{"text":"one"}`)
+	send("form", "POST", url, asForm, `payload={"text":"two"}`)
+	send("Mattermost's path", "POST", base+"/hooks/"+secret, asJSON, `{"text":"three"}`)
+	send("unknown channel", "POST", url, asJSON, `{"text":"four","channel":"#general"}`)
+	send("call that is not allowed", "POST", url, asJSON, `{"text":"<!channel> five"}`)
+	send("user as channel", "POST", url, asJSON, `{"text":"six","channel":"@alice"}`)
+	send("empty", "POST", url, asJSON, `{}`)
+	send("invalid", "POST", url, asJSON, `{"text":`)
+	send("wrong secret", "POST", base+"/wrong", asJSON, `{"text":"seven"}`)
+	send("wrong method", "GET", url, asJSON, "")
+	send("too large", "POST", url, asJSON, `{"text":"`+strings.Repeat("x", 4<<20)+`"}`)
+	clusterDriver{t, n}.runLocalAdmin("mute add alerts")
+	send("muted", "POST", url, asJSON, `{"text":"eight"}`)
+	return answers
 }
 
 func checkBridges(t *testing.T, client, server string) {
