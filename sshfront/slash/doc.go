@@ -71,6 +71,6 @@
 // such a bot still gets its lines. Such a line is a write to the current place, so the example also has NeedsPlace, and
 // no Reads.
 //
-// A command that takes private text must not yield. Say in the changelog that users now call a bot's command of that
-// name as /NAME@BOT.
+// A command that takes private text must not yield, because a bot would get that text. Users then call a bot's command of
+// that name as /NAME@BOT, which needs a step in the changelog.
 package slash

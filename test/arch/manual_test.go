@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyPagesWithUpgradeStepsNameReleasesAndFeatureLevels(t *testing.T) {
-	version := regexp.MustCompile(`[^.\d]0\.[1-9]\d*\.0\b|(?i:level)(\]\(\S+\))?\s\d`)
+	version := regexp.MustCompile(`[^.\d]0\.[1-9]\d*\.0\b|\s1\.\d+\.0\b|(?i:level)(\]\(\S+\))?\s\d`)
 	withSteps := []string{"docs/CHANGELOG.md", "docs/upgrade-before-0.9.md"}
 	for page, text := range loadDocIndex(t, os.DirFS("../.."), nil).pages {
 		if found := version.FindString(text); found != "" && !slices.Contains(withSteps, page) {
