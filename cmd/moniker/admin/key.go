@@ -12,7 +12,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/sshfront/chat/pubkey"
-	"moniker/sshfront/text/nick"
 	"moniker/sshfront/text/render"
 	"moniker/sshfront/text/safe"
 )
@@ -138,10 +137,8 @@ func (c *call) runKeyAdd(cmd *cobra.Command, args []string) error {
 	if freed.Print != "" && !hasUser {
 		return c.showFreedKey(freed, args[0])
 	}
-	if !hasUser && who.key.Print == "" {
-		if err := fsm.Query(c.node.View, func(s *fsm.State) error { return lastOwnerError(s, who.name, typed.In(s)) }); err != nil {
-			return err
-		}
+	if err := fsm.Query(c.node.View, func(s *fsm.State) error { return lastOwnerError(s, who, typed.In(s)) }); err != nil {
+		return err
 	}
 	return c.changeKey(cmd.Context(), who, typed, "%s is a key of %s now.", func(s *fsm.State, user id.Identity, key id.Fingerprint) (fsm.Command, int) {
 		ended := 0 // the sessions that the key has under its previous identity
@@ -160,7 +157,7 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 	var owner string
 	misfiled := false
 	err = c.readForAuditedChange(ctx, func(s *fsm.State) {
-		user := id.Identity(who.find(s).subject)
+		user := findKeyRecipient(s, who)
 		_, hasUser = s.Users().Get(user)
 		hasUser = hasUser && (who.key.Print != "" || s.Lease().Row(who.name.Key).Owner == user)
 		row, misfiled = s.Keys().Key(typed.In(s))
@@ -178,15 +175,23 @@ func (c *call) freeMisfiledKey(ctx context.Context, who targetArg, typed pubkey.
 	return row, hasUser, nil
 }
 
-// lastOwnerError refuses to give a key to the last owner of a free nickname, if the server has a team. A member's
-// nickname is never free, so the operator probably means a new member, who must not get the old account.
-func lastOwnerError(s *fsm.State, name nick.Nickname, key id.Fingerprint) error {
-	last := lookupNick(s, name).lastOwner
-	if last == "" || len(s.Lease().Team()) == 0 {
+// findKeyRecipient returns the user whom NAME means in `key add`, or "". On a server with a team, a free nickname means
+// no user. A member's nickname is never free, so the key is probably a new member's, who must not get the old account.
+func findKeyRecipient(s *fsm.State, who targetArg) id.Identity {
+	if who.key.Print == "" && len(s.Lease().Team()) > 0 {
+		return s.Lease().Row(who.name.Key).Owner
+	}
+	return id.Identity(who.find(s).subject)
+}
+
+// lastOwnerError returns an error if who is a nickname whose last owner gets no key by that name, and otherwise nil.
+func lastOwnerError(s *fsm.State, who targetArg, key id.Fingerprint) error {
+	last := id.Identity(who.find(s).subject)
+	if last == findKeyRecipient(s, who) {
 		return nil
 	}
 	advice := fmt.Sprintf("For a new member, sync the team file.\nTo give the key to the last owner's account: moniker admin key add %s %s", last, key)
-	return cli.Failf(advice, "no user has the nickname %s now.", name.Display)
+	return cli.Failf(advice, "no user has the nickname %s now.", who.name.Display)
 }
 
 // showFreedKey reports that a key was freed for a name without an account. The name may be a typing error.

@@ -110,6 +110,16 @@ func TestKeyAddOnlyFreesKeyIfNobodyHasTheNick(t *testing.T) {
 	}
 }
 
+func TestKeyAddFreesKeyOfRenamedMemberForOldNick(t *testing.T) {
+	f := newAuditedCluster(t)
+	f.syncTeam("", "bob laptop", "bob misfiled")
+	f.syncTeam("--confirm ann", "ann laptop")
+	advice := "key add bob " + generateKey("misfiled").fingerprint
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "bob misfiled"), cli.Failed, advice)
+	f.runAndExpectOutput(advice, "belongs to no user now")
+	expectOutputContains(t, f.syncTeam("", "ann laptop", "bob misfiled"), cli.Done, "joined")
+}
+
 func TestKeyAddReachesLastOwnerBesideTeamByPrintedCommand(t *testing.T) {
 	f := newAuditedCluster(t)
 	f.mustApply(inc3, fsm.FreeNick{Key: "mallory"})
