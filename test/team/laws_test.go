@@ -76,7 +76,10 @@ func (c *company) sync(a call, interrupt bool) (exit int, out string) {
 		c.checkRefusal(a, exit, out, before)
 		return exit, out
 	}
-	c.checkConsent(a, strings.Contains(out, answered+"y"), before, after)
+	if !interrupted {
+		finished = after
+	}
+	c.checkConsent(a, strings.Contains(out, answered+"y"), before, after, finished)
 	c.recordKeys(a.file, after, !interrupted)
 	c.recordHalfJoined(before, after, interrupted)
 	a.key = "" // the caller may have lost their rights
@@ -154,8 +157,9 @@ func (c *company) checkStatusReportsKeysThatStayOut(f file, exit int, after view
 }
 
 // checkConsent checks that no key returns or moves, and that nothing else which needs consent happens without it. A yes
-// at the terminal is no consent for an account that passes to only new keys.
-func (c *company) checkConsent(a call, typedYes bool, before, after view) {
+// at the terminal is no consent for an account that passes to only new keys. The yes is for the finished sync, and an
+// interrupted one may have listed only the new keys so far.
+func (c *company) checkConsent(a call, typedYes bool, before, after, finished view) {
 	c.count("a file lists a key that is out", a.file.has(func(l line) bool { return c.out[l.credential] }))
 	for _, k := range c.known {
 		who, owner := after.logins[k], c.owners[k]
@@ -163,7 +167,7 @@ func (c *company) checkConsent(a call, typedYes bool, before, after view) {
 	}
 	for _, name := range c.passed(before, after) {
 		hasOldKey := slices.ContainsFunc(c.known, func(k credential) bool {
-			return after.names[after.logins[k]] == name && before.holders[k] == after.logins[k]
+			return finished.names[finished.logins[k]] == name && before.holders[k] == finished.logins[k]
 		})
 		agreed := c.count("an account passes on with an option", a.yes || slices.Contains(a.confirmed, name)) ||
 			c.count("an account passes on with a typed yes", typedYes && hasOldKey)
