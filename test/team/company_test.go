@@ -90,13 +90,14 @@ type view struct {
 	holders   map[credential]id.Identity // also of the keys that are locked out, but not removed
 	removed   map[credential]bool
 	names     map[id.Identity]string // of the members
+	listed    map[id.Identity]string // the users on the allowlist, each with their identity as text
 	operators map[id.Identity]bool
 }
 
 func (c *company) look() view {
 	v := view{
 		logins: map[credential]id.Identity{}, holders: map[credential]id.Identity{}, removed: map[credential]bool{},
-		names: map[id.Identity]string{}, operators: map[id.Identity]bool{},
+		names: map[id.Identity]string{}, listed: map[id.Identity]string{}, operators: map[id.Identity]bool{},
 	}
 	for _, k := range c.known {
 		who, valid := c.state().Keys().Who(k.print)
@@ -105,6 +106,9 @@ func (c *company) look() view {
 			continue
 		}
 		v.holders[k] = who
+		if _, listed := c.state().Listing(k.print); listed {
+			v.listed[who] = string(who)
+		}
 		if !c.state().UnlistedKey(k.print) {
 			v.logins[k] = who
 		}

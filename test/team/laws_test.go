@@ -229,10 +229,13 @@ func (c *company) checkCertificates() {
 }
 
 // lockout returns the members whom a sync locks out. The sync is drastic if these are more than it leaves with a key,
-// or if it takes its caller's rights.
+// or if it takes its caller's rights. Without a team, the users on the allowlist count as members.
 func (c *company) lockout(a call, before, after view) (lockedOut []string, drastic bool) {
-	kept := 0
-	for who, name := range before.names {
+	members, kept := before.names, 0
+	if len(members) == 0 {
+		members = before.listed
+	}
+	for who, name := range members {
 		if len(c.keysOf(after, who)) > 0 {
 			kept++
 		} else if len(c.keysOf(before, who)) > 0 {

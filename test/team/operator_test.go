@@ -13,7 +13,7 @@ var (
 	printedConsent     = regexp.MustCompile(`--confirm (\w+)`)
 	printedDoubt       = regexp.MustCompile(`(\w+) is on hold, because`)
 	printedRefusal     = regexp.MustCompile(`(?i)nothing was changed`)
-	printedWord        = regexp.MustCompile(`(\w+)`)
+	printedWord        = regexp.MustCompile(`(SHA256:[\w+/]+|\w+)`)
 )
 
 // findAll returns the distinct values of a pattern's first group.
