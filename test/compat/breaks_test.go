@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// harm is what a break of the interface prevents. The constants are the only reasons that upgrade.md allows for one.
+// harm is the kind of fault that justifies a breaking change. upgrade.md allows only these three kinds.
 type harm int
 
 const (

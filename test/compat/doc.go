@@ -115,13 +115,13 @@
 //	variables.txt  environment variables and their effects
 //	goclient.txt   the exported names of sshfront/bot/client, the only Go package for other programs
 //
-// TestWebhookAnswersAsPreviousReleaseDid compares the HTTP statuses of the two programs, without a listing.
-//
 // TestInterfaceIsCompatibleWithPreviousRelease compares the current binary with these listings. New entries are
 // allowed. An entry that is missing or has a different type fails the test. To break an entry on purpose, add it to
 // intendedBreaks with the harm that this prevents, and name it under "Before you upgrade" in the changelog. Correct a
 // recorded entry by hand only if the release's response was wrong, or if the entry depends on timing. Give the reason in
 // the commit message.
+//
+// TestWebhookAnswersAsPreviousReleaseDid compares the HTTP statuses of the two programs, without a listing.
 //
 // # Recording a release
 //
